@@ -2,14 +2,18 @@
 //!
 //! `4,5` and `1.234,5` have only one meaning. `1.234` has two, and its [column](NumberColumns) decides between them.
 
+mod bound;
 mod column;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::column::{ListNumbers, NumberColumn, NumberColumns};
+pub use self::{
+    bound::{Bound, Notation},
+    column::{ColumnContent, ListNumbers, NumberColumn, NumberColumns},
+};
 
 /// The characters that separate thousands with either decimal separator.
-const GAPS: [char; 3] = [' ', '\'', '’'];
+const GAPS: [char; 6] = [' ', '\u{a0}', '\u{2009}', '\u{202f}', '\'', '’'];
 
 /// A whole number with this many digits is an EAN or the like. A spreadsheet would show it as `4E+12`.
 const CODE_DIGITS_MIN: usize = 12;
@@ -65,7 +69,9 @@ impl Separator {
         }
     }
 
-    fn other(self) -> Self {
+    /// Returns the other separator.
+    #[must_use]
+    pub fn other(self) -> Self {
         match self {
             Self::Point => Self::Comma,
             Self::Comma => Self::Point,
@@ -84,6 +90,13 @@ impl<'a> Digits<'a> {
     /// Returns the digits before the decimal separator, without leading zeros. It is empty for a number below 1.
     pub fn whole(&self) -> String {
         self.grouped.chars().filter(char::is_ascii_digit).skip_while(|digit| *digit == '0').collect()
+    }
+
+    /// Returns whether the digits may be an IP address. A round number such as `1.200.000.000` is none.
+    fn is_address(&self) -> bool {
+        let mut groups = self.grouped.split('.');
+        let has_four_bytes = groups.clone().count() == 4 && groups.all(|group| group.parse::<u8>().is_ok());
+        has_four_bytes && self.fraction.is_empty() && !self.grouped.ends_with("000")
     }
 }
 
@@ -140,8 +153,13 @@ impl<'a> NumberText<'a> {
         self.sign == Sign::Minus || self.may_have_fraction()
     }
 
-    /// Returns whether it is rather a code that a spreadsheet would damage, such as `0815`, an EAN or `+49 170`.
+    /// Returns whether it is rather a code that a spreadsheet would damage, such as `0815`, an EAN, `+49 170` or an IP
+    /// address.
     pub fn is_code(&self) -> bool {
+        if self.sign == Sign::None && self.with_comma.is_some_and(|digits| digits.is_address()) {
+            return true;
+        }
+
         // No code has a decimal comma, so `05,5` is only padded.
         let Some(Digits { grouped, fraction }) = self.with_point else { return false };
         let has_leading_zero = grouped.len() > 1 && grouped.starts_with('0');
@@ -187,6 +205,14 @@ pub fn without_minus(text: &str) -> Option<&str> {
     text.strip_prefix(['-', '−', '–']).or_else(|| text.strip_suffix('-')).or_else(in_brackets)
 }
 
+/// Returns whether a number is written as a spreadsheet shows it. `-20.5` is, and `1.10`, `01.5`, `+3` and `1 250` are not.
+pub fn is_shortest_form(text: &str) -> bool {
+    let unsigned = text.strip_prefix('-').unwrap_or(text);
+    let (whole, fraction) = unsigned.split_once('.').unwrap_or((unsigned, ""));
+    let is_padded = (whole.len() > 1 && whole.starts_with('0')) || fraction.ends_with('0');
+    !whole.is_empty() && is_digits(whole) && is_digits(fraction) && !is_padded
+}
+
 fn is_digits(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_digit())
 }
@@ -224,6 +250,7 @@ mod tests {
             ("(1,234.50)", "-1234.50"),
             ("+1.234,5", "1234.5"),
             ("1 250", "1250"),
+            ("-1\u{202f}234,56", "-1234.56"),
             ("1'250.5", "1250.5"),
             ("12,34,567", "1234567"),
             (",5", "0.5"),

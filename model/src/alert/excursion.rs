@@ -11,10 +11,7 @@
 //! The item's history is read backwards from the crossing, until it shows where the excursion began.
 
 use super::NumberLimit;
-use crate::{
-    change::{Change, ChangeKind},
-    number::NumberColumns,
-};
+use crate::change::{Change, ChangeKind};
 
 /// A number that has stayed back for this time has ended its excursion, however close to the limit it is. The temperature
 /// of a machine may stay a degree below its limit for hours, and then cross it again.
@@ -70,7 +67,7 @@ impl Excursion {
         }
 
         // A change of other fields, and a missing value, tell nothing.
-        let Some(numbers) = change.values.number(&self.limit.field, NumberColumns::NONE) else { return };
+        let Some(numbers) = self.limit.numbers(&change.values) else { return };
         let Some(number) = numbers.new else { return };
 
         if self.limit.is_beyond(Some(number)) {
@@ -186,6 +183,7 @@ mod tests {
         assert_eq!(heard("above 100", "98 101 97 102 91 101 90 99 101 99 101", 1), [1, 8]);
         assert_eq!(heard("below 0", "0,4 -0,2 0,6 -0,1 1,5 -0,3", 1), [1, 5]);
         assert_eq!(heard("above -18", "-19 -17 -19 -17 -22 -17", 1), [1, 5]);
+        assert_eq!(heard("above 0.2", "<0,010 1,25 <0,010 >2", 1), [1, 3]);
         assert_eq!(heard("above 0.5", "0.6 0.4 0.6 0.1 0.6", 1), [0, 4]);
     }
 

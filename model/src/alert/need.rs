@@ -28,9 +28,8 @@ impl Need {
         match self {
             Self::Field(path) => nested::get(item, path).is_some(),
             // A sensor may send null while it has no reading.
-            Self::Number(path) => {
-                nested::get(item, path).is_some_and(|value| value.is_null() || columns.number(path, value).is_some())
-            }
+            Self::Number(path) => nested::get(item, path)
+                .is_some_and(|value| value.is_null() || columns.written_number(path, value).is_some()),
             Self::Price => ItemKind::from_item(item).is_offer(),
             Self::PriceIn(currency) => match ItemKind::from_item(item) {
                 ItemKind::Offer { price, .. } => price.currency == *currency,

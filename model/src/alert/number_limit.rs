@@ -3,9 +3,14 @@
 use std::{fmt, str::FromStr};
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use super::Event;
-use crate::{change::ChangedValues, item::nested, number::NumberColumns};
+use crate::{
+    change::{ChangedValues, NumberChange},
+    item::nested,
+    number::{Bound, Notation, NumberColumns},
+};
 
 /// A limit for a number. Settings and the database have it as a text.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,8 +33,23 @@ enum Side {
 impl NumberLimit {
     /// Returns whether a change brings the field beyond the limit. A first number that is beyond it counts too.
     pub fn is_crossed_by(&self, values: &ChangedValues) -> bool {
-        let number = values.number(&self.field, NumberColumns::NONE);
-        number.is_some_and(|number| self.is_beyond(number.new) && !self.is_beyond(number.old))
+        self.numbers(values).is_some_and(|number| self.is_beyond(number.new) && !self.is_beyond(number.old))
+    }
+
+    /// Returns whether the limit cannot judge a value, and no problem of its feed's `columns` says so.
+    ///
+    /// Null, an empty text and a dash are no values.
+    pub fn is_muted_by(&self, value: &Value, columns: &NumberColumns) -> bool {
+        let is_blank = |text: &str| text.trim().trim_matches(['-', '–', '—']).is_empty();
+        if value.is_null() || value.as_str().is_some_and(is_blank) {
+            return false;
+        }
+        if let Some(column) = columns.undecided(&self.field, value) {
+            return column.problem.is_none();
+        }
+
+        let written = columns.written_number(&self.field, value);
+        written.and_then(|written| self.deciding_number(value, written)).is_none()
     }
 
     /// Returns the limit without its field, such as "above 30".
@@ -50,6 +70,25 @@ impl NumberLimit {
 
     pub(super) fn level(&self) -> Option<f64> {
         nested::parse_number(&self.level)
+    }
+
+    /// Returns the numbers by which the limit judges a change of its field.
+    pub(super) fn numbers(&self, values: &ChangedValues) -> Option<NumberChange> {
+        values.read_numbers(&self.field, NumberColumns::NONE, |value, written| self.deciding_number(value, written))
+    }
+
+    /// Returns the number that stands for a value; none for a bound that allows both sides of the limit.
+    ///
+    /// `>200` decides `above 100` and `below 100`, but not `above 300`.
+    fn deciding_number(&self, value: &Value, written: f64) -> Option<f64> {
+        let (nearest, farthest) = match value.as_str().and_then(|text| Notation::split(text).bound) {
+            None => return Some(written),
+            Some(Bound::Below) => (written.next_down(), f64::NEG_INFINITY),
+            Some(Bound::AtMost) => (written, f64::NEG_INFINITY),
+            Some(Bound::AtLeast) => (written, f64::INFINITY),
+            Some(Bound::Above) => (written.next_up(), f64::INFINITY),
+        };
+        (self.is_beyond(Some(nearest)) == self.is_beyond(Some(farthest))).then_some(nearest)
     }
 
     /// Returns how far a number is beyond the limit. The result is negative for a number on the other side.
@@ -111,7 +150,7 @@ impl From<NumberLimit> for String {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::{Value, json};
+    use serde_json::json;
 
     use super::*;
     use crate::{
@@ -151,6 +190,31 @@ mod tests {
         ] {
             assert_eq!(is_crossed(limit, &old, &new), expected, "{limit}: {old} to {new}");
         }
+    }
+
+    #[test]
+    fn a_value_is_beyond_its_limit_or_within_it_or_mutes_it() {
+        for (limit, beyond, within, muting) in [
+            ("above 5", ">5|≥ 5,5|6+|6 %|$1,200.50", "<5|<=5|<0,010|4%|-|", ">4|>=5|<6|n/a|6 °C|1,250|***"),
+            ("below 5", "<5|≤4", ">5|>=5", "<=5|<6|>4"),
+        ] {
+            let limit = format!("tank.level {limit}");
+            for (texts, expected) in [(beyond, (true, false)), (within, (false, false)), (muting, (false, true))] {
+                for value in texts.split('|').map(Value::from) {
+                    let is_muted = limit.parse::<NumberLimit>().unwrap().is_muted_by(&value, NumberColumns::NONE);
+                    assert_eq!((is_crossed(&limit, &json!(5), &value), is_muted), expected, "{limit}: {value}");
+                }
+            }
+        }
+        assert!(!is_crossed("tank.level above 5", &json!(">9"), &json!(8)));
+    }
+
+    #[test]
+    fn an_ambiguous_cell_mutes_a_limit_unless_its_column_has_a_separator_or_a_problem() {
+        let limit: NumberLimit = "t above 5".parse().unwrap();
+        let is_muted = [json!({}), json!({"decimal": ","}), json!({"problem": "set `decimal`"})]
+            .map(|column| limit.is_muted_by(&json!("1.250"), &serde_json::from_value(json!({"t": column})).unwrap()));
+        assert_eq!(is_muted, [true, false, false]);
     }
 
     #[test]

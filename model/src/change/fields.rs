@@ -32,13 +32,23 @@ impl ChangedValues {
     /// Returns the numbers at a [path](nested::get), if the values there differ. `columns` read the cells for which the
     /// change has recorded no number, as those of earlier releases.
     pub fn number(&self, path: &str, columns: &NumberColumns) -> Option<NumberChange> {
+        self.read_numbers(path, columns, |value, number| nested::is_bare(value).then_some(number))
+    }
+
+    /// Works like [`ChangedValues::number`], but lets `meaning` decide what a value and its written number stand for.
+    pub(crate) fn read_numbers(
+        &self,
+        path: &str,
+        columns: &NumberColumns,
+        meaning: impl Fn(&Value, f64) -> Option<f64>,
+    ) -> Option<NumberChange> {
         let values = self.field(path)?;
         let recorded = self.numbers.get(path).copied().unwrap_or_default();
-        let read = |value: Option<&Value>| columns.number(path, value?);
-        Some(NumberChange {
-            old: recorded.old.or_else(|| read(values.old)),
-            new: recorded.new.or_else(|| read(values.new)),
-        })
+        let read = |value: Option<&Value>, recorded: Option<f64>| {
+            let value = value?;
+            meaning(value, recorded.or_else(|| columns.written_number(path, value))?)
+        };
+        Some(NumberChange { old: read(values.old, recorded.old), new: read(values.new, recorded.new) })
     }
 
     /// Returns the values that differ, with their paths. An object is replaced by its members that differ.

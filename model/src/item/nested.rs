@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value};
 
 use super::{Item, Money};
-use crate::number::{NumberColumns, NumberText};
+use crate::number::{Notation, NumberColumns, NumberText};
 
 /// Longest path that is built, in bytes. Each member of an object repeats the path of that object.
 pub const PATH_SIZE_MAX: usize = 200;
@@ -38,18 +38,25 @@ pub fn members(value: &Value) -> Option<&Map<String, Value>> {
     value.as_object().filter(|_| Money::of(value).is_none())
 }
 
-/// Reads a number, the amount of money, or a text that is a number, as in the cells of CSV.
+/// Reads a number, the amount of money, or a text that is a number, as in the cells of CSV. A text may have a bound
+/// or a symbol, which is left out.
 ///
 /// Without [their column](crate::number::NumberColumns), `1.250` has a decimal point, and `1,250` is no number.
-pub fn number(value: &Value) -> Option<f64> {
+pub(crate) fn written_number(value: &Value) -> Option<f64> {
     match value {
         Value::Number(number) => number.as_f64(),
         Value::String(text) => {
-            parse_number(text).or_else(|| NumberText::parse(text.trim())?.to_json(None)?.parse().ok())
+            let text = Notation::split(text).number;
+            parse_number(text).or_else(|| NumberText::parse(text)?.to_json(None)?.parse().ok())
         }
         Value::Object(_) => parse_number(&Money::of(value)?.amount),
         Value::Null | Value::Bool(_) | Value::Array(_) => None,
     }
+}
+
+/// Returns whether a value has neither a bound nor a symbol, unlike `<5` and `4%`.
+pub(crate) fn is_bare(value: &Value) -> bool {
+    value.as_str().is_none_or(|text| Notation::split(text).number == text.trim())
 }
 
 /// Reads a finite number with a decimal point.
@@ -109,7 +116,7 @@ mod tests {
             "others": {"comma": "1,299", "infinite": "inf", "unknown": "NaN", "empty": "", "on": true, "list": [1]},
         }));
         let found = numbers(item.values(), NumberColumns::NONE);
-        let found: Vec<_> = found.iter().map(|(path, value)| (path.as_str(), number(value).unwrap())).collect();
+        let found: Vec<_> = found.iter().map(|(path, value)| (path.as_str(), written_number(value).unwrap())).collect();
         assert_eq!(found, [("a.cell", -2.5), ("a.fee", 3.0), ("b", 1000.0), ("c", 4.5)]);
     }
 }

@@ -2,17 +2,16 @@
 //!
 //! An item keeps the texts of its cells, and its feed remembers how each column is read. A cell such as `1.250` is
 //! ambiguous: it means 1.25 or 1250, depending on the decimal separator of its column. A column that has such cells and
-//! no known separator has a problem, which the user is asked to solve.
+//! no known separator has a problem, which the user is asked to solve. So has a column whose list contradicts its separator.
 //!
-//! The sheets of a list share their columns. So a column can have both a problem from one sheet, and a separator from
-//! the others.
+//! The sheets of a list share their columns.
 
 use std::{collections::BTreeMap, ops::Range};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{NumberText, Separator};
+use super::{Notation, NumberText, Separator, is_shortest_form};
 use crate::{
     change::{FieldChange, NumberChange},
     item::nested,
@@ -28,30 +27,48 @@ pub struct NumberColumns(pub BTreeMap<String, NumberColumn>);
 /// How the cells of a column are read.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
+// Each is an independent observation.
+#[allow(clippy::struct_excessive_bools)]
 pub struct NumberColumn {
+    /// What the cells stand for. Only exports depend on it.
+    pub content: ColumnContent,
     /// The column's decimal separator, if that is known.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub decimal: Option<Separator>,
     /// The units that follow the numbers, as in the stock `12,5 kg`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub units: Vec<String>,
-    /// The problem and its remedy, if the column has ambiguous cells and no known separator.
+    /// The problem and its remedy, if the column has ambiguous cells, and its separator is unknown or contradicted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
-    /// The period of the column's latest problem. Rules with limits have read the cells of that period without a separator.
+    /// The latest period in which the column has lacked a separator that it needed. Limits have read its cells without one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub problem_ms: Option<Range<i64>>,
     /// Whether the column has an ambiguous cell, such as `1.250`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub needs_decimal: bool,
-    /// Whether such a cell has meant thousands, in any list since the column has had its separator. Only then does the
-    /// next list inherit a separator that makes thousands of its ambiguous cells. Otherwise the supplier has more
-    /// likely changed the notation.
+    /// Whether such a cell has meant thousands, in any list since the column has had its separator.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_thousands: bool,
+    /// Whether such a cell has had three decimal places, in any of those lists.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_thousandths: bool,
     /// Whether a cell may have decimal places.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_fractions: bool,
+}
+
+/// What the cells of a column stand for. The most cautious choice comes first.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ColumnContent {
+    /// They may be codes, such as the versions `1.9` and `1.10`. All stay texts.
+    Codes,
+    /// Nothing tells, as with `12` and `20.5`. A cell is a number if it keeps all its characters as one.
+    Unknown,
+    /// Amounts or measurements. Release 0.2.5 has stored only such columns.
+    #[default]
+    Quantities,
 }
 
 /// The columns of a list that is being stored, and those of the list before it.
@@ -67,17 +84,36 @@ impl NumberColumns {
     /// No columns, as for the items that come from no table.
     pub const NONE: &Self = &Self(BTreeMap::new());
 
-    /// Returns the number in the value of a field.
+    /// Returns the number in the value of a field. A bound such as `<5` is none.
     pub fn number(&self, field: &str, value: &Value) -> Option<f64> {
-        self.number_by_column(field, value).or_else(|| nested::number(value))
+        self.written_number(field, value).filter(|_| nested::is_bare(value))
     }
 
-    /// Returns the number in a cell as JSON spells it, for an export. Returns none if the cell stays a text, as a code such as
-    /// `0815` does.
+    /// Returns the number that is written in the value of a field, even with a bound or a symbol: 5 for `<5`.
+    pub fn written_number(&self, field: &str, value: &Value) -> Option<f64> {
+        self.number_by_column(field, value).or_else(|| nested::written_number(value))
+    }
+
+    /// Returns the number in a cell as JSON spells it, for an export. Returns none if the cell stays a text, as `0815`,
+    /// `<5` and `12,5 kg` do.
     pub fn exported(&self, field: &str, cell: &str) -> Option<String> {
         let column = self.0.get(field)?;
-        let number = column.parse(cell).filter(|number| !number.is_code_in(column))?;
-        number.to_json(column.decimal)
+        let number = NumberText::parse(cell).filter(|number| !number.is_code_in(column))?;
+        let json = number.to_json(column.decimal)?;
+
+        let is_number = match column.content {
+            ColumnContent::Codes => false,
+            ColumnContent::Unknown => json == cell && is_shortest_form(cell),
+            ColumnContent::Quantities => true,
+        };
+        is_number.then_some(json)
+    }
+
+    /// Returns the column of a field, if a value cannot be read because that column has no separator.
+    pub(crate) fn undecided(&self, field: &str, value: &Value) -> Option<&NumberColumn> {
+        let column = self.0.get(field).filter(|column| column.decimal.is_none())?;
+        let number = column.parse(Notation::split(value.as_str()?).number)?;
+        number.is_ambiguous().then_some(column)
     }
 
     /// Returns the problems of the ambiguous columns, with the names of their fields.
@@ -101,7 +137,7 @@ impl NumberColumns {
         for (field, column) in &mut self.0 {
             let period = earlier.0.get(field).and_then(|column| column.problem_ms.clone());
             let had_problem = period.as_ref().is_some_and(|period| period.end == OPEN_END_MS);
-            let has_problem = column.problem.is_some();
+            let has_problem = column.problem.is_some() && column.decimal.is_none();
 
             column.problem_ms = if has_problem && !had_problem {
                 Some(at_ms..OPEN_END_MS)
@@ -123,7 +159,7 @@ impl NumberColumns {
     /// Returns the number in a text that cannot be read without its column: an ambiguous one, or one with a unit.
     fn number_by_column(&self, field: &str, value: &Value) -> Option<f64> {
         let column = self.0.get(field)?;
-        let cell = value.as_str()?;
+        let cell = Notation::split(value.as_str()?).number;
         let is_clear = NumberText::parse(cell).is_some_and(|number| !number.is_ambiguous());
         if is_clear {
             return None;
@@ -157,6 +193,9 @@ impl NumberColumn {
         units.dedup();
 
         Self {
+            content: ColumnContent::join(columns),
+            has_thousandths: !is_mixed
+                && columns.iter().any(|column| column.has_thousandths && column.decimal == first),
             decimal: first.filter(|_| !is_mixed),
             units,
             problem: columns.iter().find_map(|column| column.problem.clone()).or(mixed_problem),
@@ -171,6 +210,14 @@ impl NumberColumn {
     fn parse<'a>(&self, cell: &'a str) -> Option<NumberText<'a>> {
         let without_unit = |unit: &String| NumberText::parse(cell.strip_suffix(unit.as_str())?.trim_end());
         NumberText::parse(cell).or_else(|| self.units.iter().find_map(without_unit))
+    }
+}
+
+impl ColumnContent {
+    /// Joins the contents of a field on several sheets. A sheet that tells nothing follows the others.
+    fn join(columns: &[&NumberColumn]) -> Self {
+        let contents = columns.iter().map(|column| column.content);
+        contents.filter(|content| *content != Self::Unknown).min().unwrap_or(Self::Unknown)
     }
 }
 
@@ -202,9 +249,7 @@ impl ListNumbers {
         // read as the rules have read it then.
         let is_from_problem =
             column.problem_ms.as_ref().zip(at_ms).is_some_and(|(period, at_ms)| period.contains(&at_ms));
-        // If only some sheets have the problem, the others give the column a separator, and the rules have used that.
-        let has_separator_despite_problem = column.problem.is_some() && column.decimal.is_some();
-        if is_from_problem && !has_separator_despite_problem {
+        if is_from_problem {
             return NumberColumns::NONE;
         }
 
@@ -228,7 +273,7 @@ mod tests {
         let columns = weight(&json!({"decimal": ",", "units": ["kg"]}));
         let cells = ["-10,40", "1.250", "12,5 kg", "0815", "-1+2", "3 weeks"];
         let exported = cells.map(|cell| columns.exported("weight", cell).unwrap_or_default());
-        assert_eq!(exported, ["-10.40", "1250", "12.5", "", "", ""]);
+        assert_eq!(exported, ["-10.40", "1250", "", "", "", ""]);
         assert_eq!(columns.exported("sku", "4711"), None);
         assert_eq!(weight(&json!({})).exported("weight", "1.250"), None);
     }

@@ -63,7 +63,7 @@ impl Update<'_> {
         let Some(state) = self.states.get(&change.item_id) else { return };
         for (name, value) in &state.item.fields {
             // A price has its own events, which compare it with the price before.
-            if !value.is_object() && self.list.numbers.new.number(name, value).is_some() {
+            if !value.is_object() && self.list.numbers.new.written_number(name, value).is_some() {
                 change.values.fields.insert(name.clone(), FieldChange { old: None, new: Some(value.clone()) });
             }
         }

@@ -7,6 +7,7 @@ mod columns;
 mod differential;
 mod formats;
 mod json;
+mod known_values;
 mod lists;
 mod meaning;
 mod number_columns;

@@ -1,7 +1,7 @@
 //! The numbers in columns other than the price.
 
 use serde_json::{Value, json};
-use symphony_model::feed::FeedMemory;
+use symphony_model::feed::{ExportCells, FeedMemory, LastList, ListReading};
 
 use crate::reading::{Read, read, read_next};
 
@@ -61,7 +61,7 @@ fn an_ambiguous_column_is_named_with_the_setting() {
 }
 
 #[test]
-fn a_column_remembers_its_separator_unless_that_makes_thousands() {
+fn a_column_remembers_its_separator_over_a_list_of_whole_numbers() {
     let first = column("level", &["0.750", "12.500"], None).memory();
     let whole = column_after("level", &["1", "12"], None, &first).memory();
     assert_eq!(exported(&column_after("level", &["1.750", "12.500"], None, &whole), "level"), "1.750 12.500");
@@ -72,7 +72,7 @@ fn a_column_remembers_its_separator_unless_that_makes_thousands() {
 fn the_stock_is_read_by_its_own_column() {
     let kilograms = column("stock", &["0.750", "12.500", "1250.000", "5.000", "2.500 kg"], None);
     assert_eq!(kilograms.field("stock"), json!(["0.750", "12.500", 1250, "5.000", "2.500 kg"]));
-    assert_eq!(exported(&kilograms, "stock"), "0.750 12.500 1250 5.000 2.500");
+    assert_eq!(exported(&kilograms, "stock"), r#"0.750 12.500 1250 5.000 "2.500 kg""#);
     assert_eq!(column("stock", &["1.234.567", "12.500"], None).field("stock"), json!([1_234_567, 12_500]));
 }
 
@@ -106,13 +106,109 @@ fn a_column_that_has_had_thousands_keeps_its_separator() {
 fn padded_numbers_are_exported_as_numbers_and_references_as_texts() {
     for (cells, expected) in [
         (&["04,5", "05,5", "12,5"][..], "4.5 5.5 12.5"),
-        (&["05.5", "12.5"], "5.5 12.5"),
+        (&["05.5", "-12.5"], "5.5 -12.5"),
         (&["100-", "(3)", "4,5"], "-100 -3 4.5"),
         (&["100-", "(3)", "4"], r#""100-" "(3)" 4"#),
         (&["+49 170", "170 123"], r#""+49 170" "170 123""#),
         (&["1.10", "1.1", "2.3"], r#""1.10" "1.1" "2.3""#),
-        (&["1.10", "1.25"], "1.10 1.25"),
+        (&["1.10", "1.25"], r#""1.10" "1.25""#),
+        (&["1.1", "1.251"], "1.1 1.251"),
+        (&["<0.5", "1.20"], r#""<0.5" 1.20"#),
     ] {
         assert_eq!(exported(&column("level", cells, None), "level"), expected);
+    }
+}
+
+#[test]
+fn a_contradicted_column_keeps_its_separator_unless_it_is_written_anew() {
+    for (before, after, numbers, warnings) in [
+        (["8.400", "212,5"], ["8.400", "210,5"], "8400 210.5", 0),
+        (["8.400", "212,5"], ["8.400", "210.5"], "8400 210.5", 1),
+        (["840", "212,5"], ["840", "210.5"], "840 210.5", 0),
+        (["840", "212,5"], ["8.400", "210.5"], "8400 210.5", 1),
+        (["840", "212,5"], ["8.400", "210"], "8400 210", 1),
+        (["8.400", "212,5"], ["8,400", "212.5"], "8400 212.5", 1),
+    ] {
+        for heading in ["level", "stock"] {
+            let next = column_after(heading, &after, None, &column(heading, &before, None).memory());
+            assert_eq!(
+                (exported(&next, heading).as_str(), next.report.warnings.len()),
+                (numbers, warnings),
+                "{after:?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_list_of_changes_leaves_the_separator_of_the_earlier_rows() {
+    let settings = || json!({"columns": {"price": ""}, "changes_only": true});
+    let first = read_next("sku;name;level|A;Oil;1.250|B;Gas;0,5", settings(), &FeedMemory::New);
+    let next = read_next("sku;name;level|C;Tar;0.75|D;Wax;2,500", settings(), &first.memory());
+    assert_eq!(exported(&Read { items: first.items, ..next }, "level"), "1250 0.5");
+}
+
+#[test]
+fn no_guess_changes_a_stock_that_was_counted_without_a_separator() {
+    let first = column("stock", &["8.400", "212"], None).memory();
+    for (cell, warnings) in [("210.5", 1), ("210,5", 0)] {
+        let next = column_after("stock", &["8.400", cell], None, &first);
+        assert_eq!((&next.field("stock")[0], next.report.warnings.len()), (&json!(8400), warnings));
+    }
+}
+
+#[test]
+fn other_columns_decide_if_they_agree_and_are_no_codes() {
+    for (list, weight) in [
+        ("sku;name;weight;a|A;Oil;1.250;4,5", "1250"),
+        ("sku;name;weight;a|A;Oil;1.250;-4.5", "1.250"),
+        ("sku,name,weight,a|A,Oil,1.250,20.5", "1.250"),
+        ("sku;name;weight;a|A;Oil;1.250;28.11", r#""1.250""#),
+        ("sku;name;weight;a|A;Oil;1.250;192.168.178.101", r#""1.250""#),
+        ("sku;name;weight;a;b|A;Oil;1.250;4,5;20.5", r#""1.250""#),
+    ] {
+        let table = read_next(list, json!({"columns": {"price": ""}}), &FeedMemory::New);
+        assert_eq!(exported(&table, "weight"), weight, "{list}");
+        assert_eq!(table.report.warnings.len(), usize::from(weight.contains('"')), "{list}");
+    }
+
+    let stock = read_next("sku,name,stock,a|A,Oil,1.250,1.9", json!({"columns": {"price": ""}}), &FeedMemory::New);
+    assert_eq!((stock.field("stock"), stock.report.warnings.len()), (json!([1250]), 1));
+}
+
+#[test]
+fn a_last_zero_is_a_number_only_under_the_heading_of_a_quantity() {
+    for (heading, field, cells) in
+        [("Temperature (°C)", "temperature_c", "21.5 21.50"), ("Weight class", "weight_class", r#""21.5" "21.50""#)]
+    {
+        assert_eq!(exported(&column(heading, &["21.5", "21.50"], None), field), cells);
+    }
+
+    let first = column("level", &["1.8", "1.9"], None).memory();
+    assert_eq!(exported(&column_after("level", &["1.8", "1.10"], None, &first), "level"), r#"1.8 "1.10""#);
+}
+
+#[test]
+fn a_feed_keeps_its_export_until_the_setting_switches_it() {
+    use ExportCells::{Numbers, Texts};
+
+    let list = "sku;name;price;weight|A1;Cup;4,50;1,5";
+    let today = read(list).report.reading.unwrap();
+    let of_0_2_5 = ListReading { export_cells: None, ..today.clone() };
+    let of_0_2_4 = ListReading { numbers: None, ..of_0_2_5.clone() };
+    let mut read_again = LastList { reading: of_0_2_4.clone(), ..LastList::default() };
+    read_again.complete(today);
+
+    for (mut memory, kept, other) in [
+        (FeedMemory::New, Numbers, Texts),
+        (FeedMemory::Items, Texts, Numbers),
+        (FeedMemory::Reading(of_0_2_4), Texts, Numbers),
+        (FeedMemory::Reading(read_again.reading), Texts, Numbers),
+        (FeedMemory::Reading(of_0_2_5), Numbers, Texts),
+    ] {
+        for (setting, expected) in [(None, kept), (None, kept), (Some(other), other), (None, other)] {
+            memory = read_next(list, json!({"export_cells": setting}), &memory).memory();
+            assert_eq!(memory.export_cells(), expected);
+        }
     }
 }

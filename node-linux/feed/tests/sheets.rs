@@ -75,3 +75,12 @@ fn a_hidden_column_gives_way_and_is_named() {
         assert!(prices(&items) == [price] && report.warnings[0].contains("hidden"), "{report:?}");
     }
 }
+
+#[test]
+fn another_sheet_tells_the_separator_of_a_sheet_that_shows_none() {
+    let sheets = [("Oils", "SKU;Name;Weight|A1;Oil;1.250", [""; 2]), ("Ropes", "SKU;Name;Length|B1;Rope;4,5", [""; 2])];
+    let settings = serde_json::json!({"name": "acme", "sheet": "*", "columns": {"price": ""}});
+    let settings = serde_json::from_value(settings).unwrap();
+    let (report, _) = symphony_feed::check(workbook(&sheets).into(), &settings, symphony_feed::Scope::Whole);
+    assert_eq!(report.reading.unwrap().numbers.unwrap().exported("weight", "1.250").as_deref(), Some("1250"));
+}

@@ -12,7 +12,7 @@ use symphony_model::feed::{
 use crate::{
     cell::Row,
     columns::{
-        layout::{Context, LIST_ROWS_MAX, Layout},
+        layout::{Context, Evidence, LIST_ROWS_MAX, Layout},
         lines::{Line, Position},
         sheets::{self, ExaminedView},
     },
@@ -73,6 +73,8 @@ pub(super) fn find(
     }
 
     let Finder { table, mut sheets, first_goods, .. } = finder;
+    decide_numbers(&mut sheets, settings);
+
     let names: Vec<_> = sheets.iter().filter_map(|sheet| sheet.view.sheet()).collect();
     if names.len() > 1 {
         remarks.note(format!("{} sheets are read, and the first is shown: {}", names.len(), quoted(&names)));
@@ -204,6 +206,16 @@ impl Finder<'_> {
         let all_headings = if context.settings.rows_come_and_go { all_headings(&layout) } else { Vec::new() };
         self.sheets.push(Sheet { view, layout, outline, remarks, label, index, rows_before, left_out, all_headings });
         Ok(())
+    }
+}
+
+/// Decides how the numbers of each sheet are read. The sheets are evidence for each other.
+fn decide_numbers(sheets: &mut [Sheet], settings: &FeedSettings) {
+    let all: Vec<_> = sheets.iter().map(|sheet| sheet.layout.evidence(None)).collect();
+    for sheet in sheets {
+        let others = all.iter().enumerate().filter(|(index, _)| *index != sheet.index);
+        let evidence = others.fold(Evidence::default(), |sum, (_, evidence)| sum.union(*evidence));
+        sheet.layout.decide_numbers(&sheet.view, evidence, settings);
     }
 }
 

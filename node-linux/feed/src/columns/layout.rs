@@ -15,6 +15,7 @@ use symphony_model::{
     text::fold,
 };
 
+pub(crate) use self::number_columns::Evidence;
 use self::number_columns::NumberSurvey;
 use super::{
     compat, currency_choice,
@@ -37,6 +38,7 @@ use crate::{
     remarks::Remarks,
     values::{
         date::Calendar,
+        number::SurveyedColumn,
         price::{PriceColumn, PriceStatistics, amount_of},
     },
     vocabulary::price_heading::{PriceHeading, currency_of_sentence},
@@ -61,7 +63,9 @@ pub(crate) struct Layout {
     pub(crate) key: Key,
     pub(crate) price: Option<PriceChoice>,
     pub(crate) prices: PriceColumn,
-    /// The other columns with numbers.
+    /// The notations in the other columns, by the names of their fields.
+    surveyed: BTreeMap<String, SurveyedColumn>,
+    /// Those of them that have numbers, after [`Layout::decide_numbers`].
     pub(crate) numbers: NumberColumns,
     /// The columns that may name the currency of the price, but are not used for that.
     pub(crate) possible_currencies: Vec<usize>,
@@ -132,6 +136,7 @@ impl Layout {
             width_max: sample.shapes.width_max(&headings),
             has_blocks: block_len.is_some(),
             prices: PriceStatistics::default().decide(None, [].into_iter()),
+            surveyed: BTreeMap::new(),
             numbers: NumberColumns::default(),
             others: BTreeMap::new(),
             possible_currencies: possible_currencies.unwrap_or_default(),
@@ -152,7 +157,7 @@ impl Layout {
         layout.check_ignored(settings, remarks)?;
         let numbers = layout.read_columns(table, view, context, row_limit, remarks)?;
         layout.others.retain(|column, _| block_len.is_none_or(|len| *column < len));
-        layout.numbers = numbers.finish(&layout, context);
+        layout.surveyed = numbers.finish(&layout, memory);
         Ok(layout)
     }
 

@@ -4,7 +4,7 @@
 //! inflections and compounds.
 
 use super::{
-    MEASURES, is_in,
+    CODES, MEASURES, QUANTITY, is_in,
     price_heading::{PriceHeading, PriceKind, currency_in, denies_price, words},
 };
 
@@ -77,16 +77,18 @@ const PARTY: &str = "supplier* vendor* manufactur* customer* client* store* shop
 /// Subjects that are neither the article itself nor its price.
 const OTHER_SUBJECTS: &str = "categ* kateg* катег* *group *gruppe *grupp grup* групп* famil* class* brand* marke marque \
     marca marka merk бренд* parent* related replace* alternat* old image* img photo* foto* picture* bild* file* фото* \
-    color* colour* farb* couleur kolor* цвет* size* *weight* wt *gewicht* poids peso waga вес масса вага paino vikt vekt \
-    vaegt hmotnost suly agirlik berat *重量* length width height depth lange breite hohe volum* dimension* date* datum \
+    color* colour* farb* couleur kolor* цвет* size* date* datum \
     fecha data дата year* time* hs hsn ncm taric customs zoll* country origin* location* bin shelf note* remark* \
     comment* bemerk* observ* uwagi примеч* коммент* rating* score phone* tel zip postal batch lot serial currency \
     shipping freight versand* fracht* deposit pfand discount* rabat* remise descuento sconto скидк* percent margin* \
     total* option* attribute* meta seo contact* *zeit regal *fach rack aisle pos position lfd sr sl seq row \
-    pant pantti statiegeld consigne kaucja korting desconto sleva alennus iskonto indirim disc *steuer* surcharge duty \
-    *temperatur* temp celsius fahrenheit";
+    pant pantti statiegeld consigne kaucja korting desconto sleva alennus iskonto indirim disc *steuer* surcharge duty";
 
-/// The same, but these also stand in headings of prices, as in "Cost per pack with tax".
+/// The other subjects that are measured.
+const DIMENSIONS: &str = "*weight* wt *gewicht* poids peso waga вес масса вага paino vikt vekt vaegt hmotnost suly agirlik \
+    berat *重量* length width height depth lange breite hohe volum* dimension* *temperatur* temp celsius fahrenheit";
+
+/// Further subjects, which also stand in headings of prices, as in "Cost per pack with tax".
 const QUANTITIES: &str = "qty quantit* *menge anzahl cantidad aantal antal ilosc кол колич* moq pack* carton case outer \
     box vpe unit units uom *einheit unidad tax vat gst mwst tva iva btw moms alv dph kdv ндс mm cm";
 
@@ -111,6 +113,41 @@ pub(crate) enum Hint {
     Unknown,
 }
 
+/// What a heading says about the digits below it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum NumberHeading {
+    /// The column is the stock.
+    Stock,
+    /// A price or a measure, such as "Net weight (kg)".
+    Quantity,
+    /// A code, such as "Firmware version".
+    Code,
+    Unknown,
+}
+
+impl NumberHeading {
+    /// Reads the heading of a column without a role. Its last word counts: a "Weight class" is no weight.
+    pub(crate) fn from_heading(heading: &str) -> Self {
+        if heading.len() > HEADING_SIZE_MAX {
+            return Self::Unknown;
+        }
+        let last_word = |text: &str| words(text).into_iter().rfind(|word| word.len() > 1);
+        let before_unit = heading.split(['(', '[']).next().unwrap_or(heading);
+        let last_words: Vec<_> = [heading, before_unit].into_iter().filter_map(last_word).collect();
+        let has = |list| has_any(&last_words, list);
+
+        let hint = Hint::from_heading(heading);
+        let is_price = hint == Hint::Price && (has(PRICE) || price_heading(heading).is_some());
+        if has(CODES) || matches!(hint, Hint::Sku | Hint::Code | Hint::Gtin) {
+            Self::Code
+        } else if is_price || [AMOUNT, DIMENSIONS, MEASURES, QUANTITY, STOCK].into_iter().any(has) {
+            Self::Quantity
+        } else {
+            Self::Unknown
+        }
+    }
+}
+
 impl Hint {
     pub(crate) fn from_heading(heading: &str) -> Self {
         if heading.len() > HEADING_SIZE_MAX {
@@ -122,7 +159,7 @@ impl Hint {
         match () {
             () if has(PRICE) && (has(NO_PRICE) || denies_price(&translated(heading))) => Self::Other,
             () if has(PRICE) => Self::Price,
-            () if has(OTHER_SUBJECTS) => Self::Other,
+            () if has(OTHER_SUBJECTS) || has(DIMENSIONS) => Self::Other,
             () if has(STOCK) && ![NO_STOCK, CODE, NUMBER, NAME].into_iter().any(has) => Self::Stock,
             () if has(AMOUNT) && (has("unit*") || !has(QUANTITIES)) => Self::Amount,
             () if has(QUANTITIES) || words.last().is_some_and(|word| is_in(MEASURES, word)) => Self::Other,
@@ -158,7 +195,7 @@ pub(crate) fn qualifies_currency(heading: &str) -> bool {
     let other_prices = "list retail purchase base home local";
     let properties =
         "manufactur* make maker mfr hersteller fabrica* producent производит* lang language palet* pallet* format";
-    [PRICE, OTHER_SUBJECTS, other_prices, properties].into_iter().any(|list| has_any(&words, list))
+    [PRICE, OTHER_SUBJECTS, DIMENSIONS, other_prices, properties].into_iter().any(|list| has_any(&words, list))
 }
 
 /// Returns whether one of some folded words is in a list of patterns.

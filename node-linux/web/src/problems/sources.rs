@@ -60,7 +60,7 @@ pub(super) async fn lists(database: &Store) -> Result<Vec<ProblemEntry>, Databas
     Ok(entries.collect())
 }
 
-/// Returns the columns whose numbers have two meanings. `numbers` has the columns of each feed.
+/// Returns one problem for each feed with numbers that have two meanings. `numbers` has the columns of each feed.
 pub(super) fn ambiguous_columns(defined: &Defined, numbers: &HashMap<String, NumberColumns>) -> Vec<ProblemEntry> {
     const REMEDY: &str = "Open the list, and set its decimal separator or correct its cells. Until then, limits and charts may \
                           misread the column. Then look for rows that are already beyond a limit: the new setting alone \
@@ -69,16 +69,23 @@ pub(super) fn ambiguous_columns(defined: &Defined, numbers: &HashMap<String, Num
     let mut entries = Vec::new();
     for feed in defined.feeds.active().map(|feed| &feed.name) {
         let problems = numbers.get(feed).into_iter().flat_map(NumberColumns::problems);
-        entries.extend(problems.map(|(field, problem)| ProblemEntry {
+        let (fields, problems): (Vec<_>, Vec<_>) = problems.unzip();
+        let Some(((field, others), problem)) = fields.split_first().zip(problems.first()) else { continue };
+        let further = match others {
+            [] => String::new(),
+            _ => format!(" Also in doubt: “{}”.", others.join("”, “")),
+        };
+
+        entries.push(ProblemEntry {
             kind: ProblemKind::List,
             title: format!("Ambiguous numbers in “{field}” ({feed})"),
-            cause: format!("In the last list, {problem}."),
+            cause: format!("In the last list, {problem}.{further}"),
             remedy: REMEDY.to_owned(),
             page: format!("/app/lists/{}", encoded(feed)),
             count: 1,
             since_ms: None,
             detail: None,
-        }));
+        });
     }
     entries
 }

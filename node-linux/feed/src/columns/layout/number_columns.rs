@@ -1,14 +1,20 @@
 //! Finds the columns of a list that hold numbers, apart from the price.
 
-use symphony_model::{feed::ColumnRole, number::NumberColumns};
+use std::collections::BTreeMap;
 
-use super::{Context, Layout};
+use symphony_model::{
+    feed::{ColumnRole, FeedMemory, FeedSettings},
+    number::{ColumnContent, NumberColumns, Separator},
+};
+
+use super::Layout;
 use crate::{
     cell::Row,
     columns::roles::{self, role_of},
+    formats::table::View,
     rows::parse::STOCK_FIELD,
-    values::number::{Hints, NumberStatistics},
-    vocabulary::CODES,
+    values::number::{Hints, NumberStatistics, Separators, SurveyedColumn},
+    vocabulary::{CODES, hint::NumberHeading},
 };
 
 /// The notations in the rows of a list.
@@ -17,6 +23,25 @@ pub(super) struct NumberSurvey {
     columns: Vec<NumberStatistics>,
     /// The cells that become the field of the stock, which two columns may share.
     stock: NumberStatistics,
+}
+
+/// The separators that some columns show.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Evidence {
+    /// Those of quantities.
+    certain: Separators,
+    /// Those of cells such as `28.11`, which may be a day. They can only contradict the others.
+    possible: Separators,
+}
+
+impl Evidence {
+    pub(crate) fn union(self, other: Self) -> Self {
+        Self { certain: self.certain.union(other.certain), possible: self.possible.union(other.possible) }
+    }
+
+    fn separator(self) -> Option<Separator> {
+        self.certain.only().filter(|separator| !self.possible.has(separator.other()))
+    }
 }
 
 impl NumberSurvey {
@@ -32,37 +57,62 @@ impl NumberSurvey {
         }
     }
 
-    /// Decides how the columns are read, once the `layout` has its fields and the notation of its prices.
-    pub(super) fn finish(self, layout: &Layout, Context { settings, memory, .. }: Context<'_>) -> NumberColumns {
-        let setting = settings.separator();
-        let prices = layout.prices.separator();
-        // If the prices have changed their separator, so may all other columns.
-        let is_same_notation =
-            |last: Option<&str>| last.zip(prices).is_none_or(|(last, now)| last.starts_with(now.mark()));
-        let last_reading = memory.reading().filter(|last| is_same_notation(last.decimal.as_deref()));
-        let last = last_reading
-            .and_then(|last| last.sheet_numbers.as_ref().or(last.numbers.as_ref()))
-            .unwrap_or(NumberColumns::NONE);
+    /// Returns the columns by the names of their fields, once the `layout` has those.
+    pub(super) fn finish(self, layout: &Layout, memory: &FeedMemory) -> BTreeMap<String, SurveyedColumn> {
+        let last = memory.reading().and_then(|last| last.sheet_numbers.as_ref().or(last.numbers.as_ref()));
 
-        let mut numbers = NumberColumns::default();
-        let mut decide = |column: usize, field: &str, statistics: NumberStatistics| {
-            let hints = Hints { setting, last: last.0.get(field), prices };
-            let decided = statistics.decide(&layout.headings.name_of(column), hints);
-            numbers.0.extend(decided.map(|decided| (field.to_owned(), decided)));
+        let mut surveyed = BTreeMap::new();
+        let mut add = |column: usize, field: &str, heading, statistics| {
+            let name = layout.headings.name_of(column);
+            let last = last.and_then(|last| last.0.get(field)).cloned();
+            surveyed.insert(field.to_owned(), SurveyedColumn { name, heading, statistics, last });
         };
         for (column, field) in layout.others.iter().filter(|(column, _)| !layout.is_identifier(**column)) {
-            decide(*column, field, self.columns.get(*column).cloned().unwrap_or_default());
+            let heading = NumberHeading::from_heading(layout.headings.text(*column));
+            add(*column, field, heading, self.columns.get(*column).cloned().unwrap_or_default());
         }
         if let Some(column) =
             layout.roles.get(&ColumnRole::Stock).or_else(|| layout.roles.get(&ColumnRole::Availability))
         {
-            decide(*column, STOCK_FIELD, self.stock);
+            add(*column, STOCK_FIELD, NumberHeading::Stock, self.stock);
         }
-        numbers
+        surveyed
     }
 }
 
 impl Layout {
+    /// Returns the separators that the prices and the other columns show, apart from the field `except`.
+    pub(crate) fn evidence(&self, except: Option<&str>) -> Evidence {
+        let mut evidence = Evidence::default();
+        evidence.certain.add(self.prices.separator());
+        for (_, column) in self.surveyed.iter().filter(|(field, _)| Some(field.as_str()) != except) {
+            let certain = column.evidence(ColumnContent::Quantities);
+            let possible = column.evidence(ColumnContent::Unknown);
+            evidence = evidence.union(Evidence { certain, possible });
+        }
+        evidence
+    }
+
+    /// Decides how the columns are read.
+    pub(crate) fn decide_numbers(&mut self, view: &View, other_sheets: Evidence, settings: &FeedSettings) {
+        let decide = |(field, column): (&String, &SurveyedColumn)| {
+            let mut of_sheet = self.evidence(Some(field));
+            // Where commas separate the cells, `20.5` is evidence enough. The stock needs more, because its number is stored.
+            if matches!(view, View::Separated(b',')) && column.heading != NumberHeading::Stock {
+                of_sheet.certain = of_sheet.certain.union(of_sheet.possible);
+            }
+
+            let hints = Hints {
+                setting: settings.separator(),
+                prices: self.prices.separator(),
+                columns: of_sheet.separator().or_else(|| of_sheet.union(other_sheets).separator()),
+                changes_only: settings.changes_only,
+            };
+            Some((field.clone(), column.decide(hints)?))
+        };
+        self.numbers = NumberColumns(self.surveyed.iter().filter_map(decide).collect());
+    }
+
     /// Returns whether a column names things. Its `1.10` is no 1.1.
     fn is_identifier(&self, column: usize) -> bool {
         self.key.columns().any(|it| it == column)

@@ -1,0 +1,106 @@
+//! Decides whether a column holds quantities or codes, for exports.
+//!
+//! A cell is *fragile* if it may lose a character as a number: the version `1.10`, the day `01.11`, the part `692.761`. A
+//! column with a fragile cell stays text, unless something shows that it holds quantities.
+
+use symphony_model::number::{ColumnContent, NumberColumn, NumberText, Separator, is_shortest_form};
+
+use crate::{cell::Cell, vocabulary::hint::NumberHeading};
+
+/// A number below 1 with this many decimal places is a measurement. `0.750` is one, and `0.10` may be a version.
+const MEASURED_PLACES_MIN: usize = 3;
+
+/// Most digits of a whole number without a separator of thousands.
+const GROUP_LEN: usize = 3;
+
+/// What the cells of a column say about its content.
+#[derive(Clone, Debug, Default)]
+// Each is an independent observation.
+#[allow(clippy::struct_excessive_bools)]
+pub(super) struct Shapes {
+    numbers: u64,
+    /// Other cells with digits, such as dates.
+    others: u64,
+    /// Numbers such as `0815`.
+    codes: u64,
+    /// Other numbers that have a minus or decimal places.
+    measurements: u64,
+    /// See [`is_quantity`].
+    has_quantity: bool,
+    /// Whether a cell is fragile with either separator.
+    has_fragile: bool,
+    /// Whether a cell may have groups of thousands.
+    has_groups: bool,
+    /// The length of the first cell that has such groups, or is too short for them.
+    grouped_len: Option<usize>,
+    /// Whether these cells differ in length, as `980` and `1.250` do. The numbers of parts have one length.
+    has_several_lengths: bool,
+}
+
+impl Shapes {
+    /// Notes a cell with a digit. `digits` is its text without a bound or a symbol, and `number` what that means.
+    pub(super) fn add(&mut self, cell: &Cell, digits: &str, number: Option<NumberText<'_>>) {
+        let Some(number) = number else {
+            self.others += 1;
+            return;
+        };
+        self.numbers += 1;
+        self.codes += u64::from(number.is_code());
+        self.measurements += u64::from(!number.is_code() && number.is_negative_or_fractional());
+
+        // A typed cell loses nothing, and `0815` or `(3)` stays a text by itself.
+        let is_whole = !number.may_have_fraction();
+        if cell.is_number || (is_whole && (number.is_code() || digits.ends_with(['-', ')']))) {
+            return;
+        }
+        let has_bound_or_symbol = digits.len() < cell.text.len();
+        self.has_quantity |= has_bound_or_symbol || is_quantity(digits, is_whole);
+        self.has_fragile |= !is_shortest_form(digits);
+
+        let has_groups = number.is_ambiguous() || (is_whole && digits.contains(['.', ' ']));
+        self.has_groups |= has_groups;
+        // A lone 0 or -1 often stands for a missing code.
+        if has_groups || (is_whole && digits.len() <= GROUP_LEN && !digits.starts_with(['0', '-'])) {
+            self.has_several_lengths |= *self.grouped_len.get_or_insert(digits.len()) != digits.len();
+        }
+    }
+
+    /// Returns whether most cells with digits are no numbers, or are codes beyond doubt.
+    pub(super) fn are_mostly_texts(&self) -> bool {
+        self.others > self.numbers || self.codes > self.measurements
+    }
+
+    /// Decides what the column holds. It keeps the content of the `last` list, so that one cell changes no other.
+    pub(super) fn content(
+        &self,
+        heading: NumberHeading,
+        last: Option<&NumberColumn>,
+        separator: Option<Separator>,
+    ) -> ColumnContent {
+        use ColumnContent::{Codes, Quantities, Unknown};
+
+        let has_fragile = self.has_fragile || (self.has_groups && separator == Some(Separator::Comma));
+        // `980` has grown to `1.250`.
+        let has_first_thousands =
+            self.has_groups && separator != Some(Separator::Point) && last.is_some_and(|last| !last.needs_decimal);
+
+        match last.map(|last| last.content) {
+            _ if heading == NumberHeading::Stock => Quantities,
+            None | Some(Codes) if self.are_mostly_texts() => Codes,
+            _ if self.has_quantity => Quantities,
+            _ if has_fragile && heading == NumberHeading::Code => Codes,
+            _ if heading == NumberHeading::Quantity => Quantities,
+            None | Some(Unknown) if has_first_thousands || (self.has_groups && self.has_several_lengths) => Quantities,
+            Some(last) => last,
+            None if has_fragile => Codes,
+            None => Unknown,
+        }
+    }
+}
+
+/// Returns whether no code is written like this number: `4,5`, `-2.25`, `1 250.5`, `1'250`, `1E-03` or `0.750`.
+fn is_quantity(digits: &str, is_whole: bool) -> bool {
+    let has_more_than_a_point = digits.contains(|char: char| !char.is_ascii_digit() && char != '.');
+    let is_small = digits.strip_prefix("0.").is_some_and(|places| places.len() >= MEASURED_PLACES_MIN);
+    digits.contains([',', '\'', '’', '−', 'E', 'e']) || (!is_whole && has_more_than_a_point) || is_small
+}
