@@ -5,7 +5,7 @@
 //!
 //! | for | modules |
 //! |---|---|
-//! | every item | `index` finds the rules, `number_limit` and `excursion` judge numbers, `told` leaves out what a person knows, `need` finds rules that cannot fire |
+//! | every item | `index` finds the rules, `number_limit` and `excursion` judge numbers, `told` leaves out what a person knows, `need` and `muted` find rules that cannot fire |
 //! | recipients | `delivery`, `destination`, `http_target` |
 //! | offers and tracked products | `price_rules`, `watch`, `offer_move`, `new_low` |
 
@@ -14,6 +14,7 @@ pub mod destination;
 mod excursion;
 mod http_target;
 mod index;
+mod muted;
 mod need;
 pub mod new_low;
 mod number_limit;
@@ -32,6 +33,7 @@ pub use self::{
     destination::Destination,
     http_target::HttpTarget,
     index::Rules,
+    muted::{MutedLimit, MutedLimits, MutedSearch},
     need::Need,
     number_limit::NumberLimit,
     price_rules::{Limit, Scope},

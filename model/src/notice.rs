@@ -9,7 +9,7 @@
 //! | currency, question | the product |
 //! | site, unread items | the site's previous run |
 //! | link | its count of failures |
-//! | overdue | a preference |
+//! | overdue, muted limits | a preference |
 //! | list | the feed's earlier lists |
 //!
 //! A new file is no problem. [`FileDigest`] decides about its mail.
@@ -43,6 +43,8 @@ pub enum NoticeKind {
     Overdue,
     /// A list is set aside, or is stored with faults.
     List,
+    /// Limits cannot judge the values of some items.
+    MutedLimits,
 }
 
 /// The rules for one kind of problem.
@@ -105,7 +107,9 @@ impl NoticeKind {
             Self::Currency => (Audience::Watchers, Ending::Silent),
             Self::Question => (Audience::WatchersAndAlertChannels, Ending::Silent),
             Self::Site => (Audience::Recipient, Ending::Notice),
-            Self::UnreadItems | Self::Link | Self::Overdue | Self::List => (Audience::Recipient, Ending::Silent),
+            Self::UnreadItems | Self::Link | Self::Overdue | Self::List | Self::MutedLimits => {
+                (Audience::Recipient, Ending::Silent)
+            }
         };
         Policy { audience, ending }
     }

@@ -103,6 +103,7 @@ mod sites {
 mod alerts {
     pub(crate) mod after_check;
     pub(crate) mod bundle;
+    mod muted;
     pub(crate) mod offers;
     pub(crate) mod raised;
     mod told;

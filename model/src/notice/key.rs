@@ -9,6 +9,7 @@
 //! | unread items | `unread-my-shop-1790000000000-0` |
 //! | link | `link-HASH-1790000000000` |
 //! | overdue | `overdue-1790000000000` |
+//! | muted limits | `muted-1790000000000` |
 //! | list | `list-17-held-1790000000000` |
 //!
 //! The first three end with the hash of their receiver. The others get a suffix such as `-to-1` for a notification service.
@@ -80,6 +81,8 @@ pub enum Subject {
     },
     /// All overdue products.
     Overdue,
+    /// The limits that one search has found muted.
+    MutedLimits,
     /// A list of a feed.
     List {
         /// Id of the list.
@@ -127,6 +130,7 @@ impl Subject {
             Self::Site { .. } => NoticeKind::Site,
             Self::UnreadItems { .. } => NoticeKind::UnreadItems,
             Self::Link { .. } => NoticeKind::Link,
+            Self::MutedLimits => NoticeKind::MutedLimits,
             Self::Overdue => NoticeKind::Overdue,
             Self::List { .. } => NoticeKind::List,
         }
@@ -141,6 +145,7 @@ impl Subject {
             Self::Site { site } => format!("site-{site}-"),
             Self::UnreadItems { site, .. } => format!("unread-{site}-"),
             Self::Link { feed_hash } => format!("link-{feed_hash}-"),
+            Self::MutedLimits => "muted-".to_owned(),
             Self::Overdue => "overdue-".to_owned(),
             Self::List { id, state } => format!("list-{id}-{}-", state.name()),
         }
@@ -222,6 +227,7 @@ fn parse(text: &str) -> Option<NoticeKey> {
         "unread" => NoticeKind::UnreadItems,
         "link" => NoticeKind::Link,
         "overdue" => NoticeKind::Overdue,
+        "muted" => NoticeKind::MutedLimits,
         "list" => NoticeKind::List,
         _ => return None,
     };
@@ -283,6 +289,7 @@ fn split_subject(text: &str, kind: NoticeKind) -> Option<(Subject, &str)> {
             (Subject::Link { feed_hash: feed_hash.to_owned() }, time)
         }
         NoticeKind::Overdue => (Subject::Overdue, text),
+        NoticeKind::MutedLimits => (Subject::MutedLimits, text),
         NoticeKind::List => {
             let (id, rest) = text.split_once('-')?;
             let (state, time) = rest.split_once('-')?;

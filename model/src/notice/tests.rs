@@ -37,6 +37,7 @@ fn keys_are_written_and_read_as_releases_wrote_them() {
         ("site-my-shop-1790000000000-end-to-2", site("my-shop"), End, Destination(2)),
         ("unread-my-shop-1790000000000-3-to-1", unread("my-shop", 3), Begin, Destination(1)),
         ("link-9f86d081-1790000000000", Subject::Link { feed_hash: "9f86d081".into() }, Begin, Mail),
+        ("muted-1790000000000-to-0", Subject::MutedLimits, Begin, Destination(0)),
         ("overdue-1790000000000-to-0", Subject::Overdue, Begin, Destination(0)),
         ("list-17-held-1790000000000", list, Begin, Mail),
     ] {

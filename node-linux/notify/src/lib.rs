@@ -14,6 +14,7 @@ mod draft;
 pub mod dry_run;
 mod escape;
 mod file_notices;
+mod limit_notices;
 mod line;
 mod list_notices;
 mod notices;
@@ -30,6 +31,7 @@ use symphony_config::Config;
 use symphony_model::alert::Rule;
 
 pub use self::{
+    limit_notices::{MUTED_LIMIT_REMEDY, describe_muted_limit},
     line::Line,
     list_notices::{describe_list_state, list_page},
     notices::Notices,

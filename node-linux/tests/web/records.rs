@@ -78,8 +78,9 @@ async fn an_ambiguous_column_is_a_problem_until_the_setting_gives_charts_and_exp
     let problems = async || leader.json("/v1/status").await["problems"]["entries"].to_string();
 
     put_feed(None).await;
-    leader.store_file(1, "/a.csv", b"id;name;Level\nT1;Tank;-1.250\n").await.unwrap();
+    leader.store_file(1, "/a.csv", b"id;name;Level;Load\nT1;Tank;-1.250;2.500\n").await.unwrap();
     until("the problem", async || problems().await.contains("Level")).await;
+    assert_eq!(problems().await.matches(r#""kind":"list""#).count(), 1);
     put_feed(Some(",")).await;
     until("the end of the problem", async || !problems().await.contains("Level")).await;
 
@@ -108,6 +109,21 @@ async fn a_rule_that_cannot_fire_is_refused_or_a_problem_until_it_can() {
     post(&leader, &[entry("own", "a", 2, &json!({"air": {"heat": 20}}))]).await;
     post(&leader, &Vec::from_iter((0..100).map(|id| entry("own", &format!("b{id}"), 1, &json!({}))))).await;
     assert_eq!(causes_about_rules(&leader).await, [""; 0]);
+}
+
+#[tokio::test]
+async fn a_value_that_a_limit_cannot_judge_is_a_problem_until_it_is_replaced() {
+    let leader = leader_with(&[json!({"heat": "ERR"})]).await;
+    post(&leader, &[entry("own", "b", 1, &json!({"heat": 20}))]).await;
+    put_rule(&leader, &json!({"site": "own", "limits": ["heat above 30"]})).await;
+    until("the problem", async || causes_about_rules(&leader).await.concat().contains("ERR")).await;
+
+    post(&leader, &[entry("own", "a", 2, &json!({"heat": "<5"}))]).await;
+    until("the end of the problem", async || causes_about_rules(&leader).await.is_empty()).await;
+
+    let token = leader.database.leader().await.unwrap().unwrap().token;
+    let mails = leader.database.claim_mails(&token, 100, Duration::from_secs(3600)).await.unwrap();
+    assert_eq!(mails.iter().filter(|claimed| claimed.mail.key.starts_with("muted-")).count(), 1);
 }
 
 #[tokio::test]

@@ -2,6 +2,7 @@
 
 pub(crate) mod clock;
 pub(crate) mod definitions;
+pub(crate) mod muted_limits;
 pub(crate) mod outbox;
 pub(crate) mod price_lists;
 pub(crate) mod retention;

@@ -19,7 +19,7 @@ use super::WebState;
 use crate::{
     api,
     background::{config_sync, database_health, general_settings, row_counts},
-    leader::{clock, definitions, outbox, price_lists, retention, watchlist},
+    leader::{clock, definitions, muted_limits, outbox, price_lists, retention, watchlist},
     ui::{self, Frames},
 };
 
@@ -40,6 +40,7 @@ pub async fn serve(
         task::spawn(config_sync::run(web.clone())),
         task::spawn(definitions::run(web.clone())),
         task::spawn(price_lists::run(web.clone())),
+        task::spawn(muted_limits::run(web.clone())),
         task::spawn(outbox::run(web.clone())),
         task::spawn(watchlist::run(web.clone())),
         task::spawn(general_settings::run(web.clone())),

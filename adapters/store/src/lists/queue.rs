@@ -118,6 +118,11 @@ impl Store {
         Ok(Some(NextList { list, is_outdated, newer }))
     }
 
+    /// Returns whether a list is partly stored.
+    pub async fn is_storing_list(&self) -> Result<bool, DatabaseError> {
+        Ok(!self.read("SELECT id FROM price_lists WHERE state = 'storing' LIMIT 1", &[]).await?.is_empty())
+    }
+
     /// Returns a list by its id.
     pub async fn price_list(&self, id: i64) -> Result<Option<PriceList>, DatabaseError> {
         self.read(BY_ID, &[&id]).await?.first()

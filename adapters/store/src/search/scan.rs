@@ -41,6 +41,13 @@ enum Rest {
 }
 
 impl Store {
+    /// Begins to read a whole list in the order of the ids. Refuses an invalid filter.
+    pub fn scan_items_by_id(&self, selection: &ItemSelection) -> Result<ItemScan<'_>, DatabaseError> {
+        let mut list = ItemList::new(self, selection)?;
+        list.order = Order::ID;
+        Ok(ItemScan { store: self, list, rest: Rest::After(None), batch_len: BATCH_LEN_FIRST })
+    }
+
     /// Begins to read a whole list. `inspect` sees each item of a short list, and the first ones of a long list.
     ///
     /// # Errors
@@ -50,9 +57,7 @@ impl Store {
         selection: &ItemSelection,
         mut inspect: impl FnMut(&ListedItem),
     ) -> Result<ItemScan<'_>, DatabaseError> {
-        let mut list = ItemList::new(self, selection)?;
-        list.order = Order::ID;
-        let mut scan = ItemScan { store: self, list, rest: Rest::After(None), batch_len: BATCH_LEN_FIRST };
+        let mut scan = self.scan_items_by_id(selection)?;
         let mut positions = Vec::new();
         while let Some(rows) = scan.read().await? {
             for (item, position) in rows {

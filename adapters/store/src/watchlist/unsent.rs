@@ -59,7 +59,11 @@ impl Store {
                 Subject::Question { shop } => withdraw_question(&mut write, key, shop, sites).await?,
                 Subject::UnreadItems { site, .. } => withdraw_unread(&mut write, key, site.as_str()).await?,
                 // These subjects withdraw their notices in time, or never.
-                Subject::Site { .. } | Subject::Link { .. } | Subject::Overdue | Subject::List { .. } => {}
+                Subject::Site { .. }
+                | Subject::Link { .. }
+                | Subject::Overdue
+                | Subject::MutedLimits
+                | Subject::List { .. } => {}
             }
         }
         write.commit().await

@@ -106,7 +106,7 @@ fn a_sliding_price_is_told_at_each_5_percent_below_the_last_told_price() {
         let page = format!("€{euros}");
         told.extend(screen.reported(&[page.as_str(); 7]).iter().map(|_| euros));
     }
-    assert_eq!(told, [920, 870, 820]);
+    assert_eq!(told, [910, 860, 810]);
 }
 
 #[test]

@@ -23,7 +23,7 @@ pub(crate) enum ProblemKind {
     List,
     /// Two sites use the same ids for their items.
     SharedIds,
-    /// A rule can never fire.
+    /// A rule can never fire, or its limit cannot judge a value.
     Rule,
     /// Dead letters, mails or files.
     Dead,

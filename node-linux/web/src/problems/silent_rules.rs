@@ -1,14 +1,15 @@
-//! Rules that cannot fire, because the stored items lack a field, a number or a price that they need.
+//! Rules that cannot fire, because the stored items lack a field, a number or a price that they need, or have a
+//! value that a limit cannot judge.
 
 use std::{collections::HashMap, time::Duration};
 
 use symphony_model::{
-    alert::{Need, Rule},
+    alert::{MutedLimit, Need, Rule},
     item::{kind::price_field, nested},
     listing::{ItemSelection, ItemSort, ListedItem},
     number::NumberColumns,
 };
-use symphony_notify::encoded;
+use symphony_notify::{MUTED_LIMIT_REMEDY, describe_muted_limit, encoded};
 use symphony_store::{DatabaseError, Store};
 use tokio::{sync::watch, time::Instant};
 
@@ -43,13 +44,21 @@ pub(super) async fn read(
     web.met_needs.0.send_modify(|met| met.retain(|_, at| at.elapsed() < MET_FOR));
     let mut searches = Searches { web, numbers, unmet: Vec::new(), count: 0 };
 
-    let mut entries = Vec::new();
+    let muted = web.database.muted_limits().await?;
+    let is_of_rule =
+        |muted: &MutedLimit, rule: &Rule| muted.rule == rule.recipients.rule && rule.limits.contains(&muted.limit);
+    // A rule may have changed since the leader's search.
+    let current = muted.present().filter(|muted| defined.rules.iter().any(|rule| is_of_rule(muted, rule)));
+    let mut entries: Vec<_> = current.map(muted_entry).collect();
+
     // The watchlist tells the problems of tracked products.
     let is_of_product = |rule: &&Rule| rule.site.as_ref().is_some_and(|site| defined.product(site).is_some());
     let rules: Vec<_> = defined.rules.iter().filter(|rule| !is_of_product(rule)).collect();
     for rule in &rules {
         for group in rule.needs() {
-            if searches.are_all_unmet(rule, &group).await? {
+            let is_listed =
+                |muted: &MutedLimit| is_of_rule(muted, rule) && group == [Need::Number(muted.limit.field.clone())];
+            if !muted.present().any(is_listed) && searches.are_all_unmet(rule, &group).await? {
                 entries.push(rule_entry(rule, &group));
                 break;
             }
@@ -148,6 +157,19 @@ async fn search(
         }
     }
     Ok(Evidence::Unmet)
+}
+
+fn muted_entry(muted: &MutedLimit) -> ProblemEntry {
+    ProblemEntry {
+        kind: ProblemKind::Rule,
+        title: format!("Rule “{}”", muted.rule),
+        cause: describe_muted_limit(muted),
+        remedy: MUTED_LIMIT_REMEDY.to_owned(),
+        page: format!("/app/rules/{}", encoded(&muted.rule)),
+        count: 1,
+        since_ms: None,
+        detail: None,
+    }
 }
 
 fn rule_entry(rule: &Rule, unmet: &[Need]) -> ProblemEntry {

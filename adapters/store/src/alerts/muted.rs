@@ -1,0 +1,47 @@
+//! Remembers the limits that cannot judge a value, and adds the notice about new ones.
+
+use symphony_model::{
+    alert::{MutedLimit, MutedLimits, MutedSearch, Notice},
+    notice::Subject,
+    records::Token,
+};
+use symphony_protocols::sql::DatabaseError;
+
+use crate::notices::{lifecycle, receivers};
+use crate::preferences;
+use crate::store::Store;
+
+const PREFERENCE: &str = "muted_limits";
+
+impl Store {
+    /// Returns the result of the leader's last search for muted limits.
+    pub async fn muted_limits(&self) -> Result<MutedLimits, DatabaseError> {
+        Ok(self.preference(PREFERENCE).await?.unwrap_or_default())
+    }
+
+    /// Stores the result of a search. The limits that are news share one `notice`.
+    pub async fn note_muted_limits(
+        &self,
+        token: &Token,
+        search: MutedSearch,
+        notice: impl FnOnce(&[MutedLimit]) -> Notice,
+    ) -> Result<(), DatabaseError> {
+        let stored = self.muted_limits().await?;
+        let now_ms = self.now_ms().await?;
+        let mut muted = stored.clone();
+        let news = muted.update(search, now_ms);
+        // Most searches find the same. A write would end the rest of the store.
+        if muted == stored {
+            return Ok(());
+        }
+
+        let mut write = self.write(token).await?;
+        preferences::set(&mut write, PREFERENCE, &muted).await?;
+        if !news.is_empty() {
+            let subject = Subject::MutedLimits;
+            let receivers = receivers::usual(&mut write, subject.kind()).await?;
+            lifecycle::begin(&mut write, &subject, now_ms, &notice(&news), &receivers).await?;
+        }
+        write.commit().await
+    }
+}
