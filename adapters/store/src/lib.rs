@@ -103,7 +103,6 @@ mod sites {
 mod alerts {
     pub(crate) mod after_check;
     pub(crate) mod bundle;
-    mod muted;
     pub(crate) mod offers;
     pub(crate) mod raised;
     mod told;
@@ -152,6 +151,7 @@ mod preferences;
 /// The notices about problems: their begin, their end and their withdrawal.
 mod notices {
     pub(crate) mod lifecycle;
+    mod muted_limits;
     pub(crate) mod receivers;
 }
 

@@ -7,7 +7,8 @@ use symphony_model::{
 };
 use symphony_protocols::sql::DatabaseError;
 
-use crate::notices::{lifecycle, receivers};
+use crate::notices::lifecycle;
+use crate::notices::receivers;
 use crate::preferences;
 use crate::store::Store;
 
