@@ -2,14 +2,18 @@
 //!
 //! `4,5` and `1.234,5` have only one meaning. `1.234` has two, and its [column](NumberColumns) decides between them.
 
+mod bound;
 mod column;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::column::{ListNumbers, NumberColumn, NumberColumns};
+pub use self::{
+    bound::{Bound, Notation},
+    column::{ColumnContent, ListNumbers, NumberColumn, NumberColumns},
+};
 
 /// The characters that separate thousands with either decimal separator.
-const GAPS: [char; 3] = [' ', '\'', '’'];
+const GAPS: [char; 6] = [' ', '\u{a0}', '\u{2009}', '\u{202f}', '\'', '’'];
 
 /// A whole number with this many digits is an EAN or the like. A spreadsheet would show it as `4E+12`.
 const CODE_DIGITS_MIN: usize = 12;
@@ -19,7 +23,7 @@ const TELEPHONE_DIGITS_MIN: usize = 7;
 
 /// A decimal separator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Decimal {
+pub enum Separator {
     /// As in `1,234.5`.
     #[serde(rename = ".")]
     Point,
@@ -56,7 +60,7 @@ enum Sign {
     AccountingMinus,
 }
 
-impl Decimal {
+impl Separator {
     /// Returns its character.
     pub fn mark(self) -> char {
         match self {
@@ -65,7 +69,9 @@ impl Decimal {
         }
     }
 
-    fn other(self) -> Self {
+    /// Returns the other separator.
+    #[must_use]
+    pub fn other(self) -> Self {
         match self {
             Self::Point => Self::Comma,
             Self::Comma => Self::Point,
@@ -75,7 +81,7 @@ impl Decimal {
 
 impl<'a> Digits<'a> {
     /// Reads digits and separators. Returns none if they are no number with this decimal separator.
-    pub fn parse(text: &'a str, decimal: Decimal) -> Option<Self> {
+    pub fn parse(text: &'a str, decimal: Separator) -> Option<Self> {
         let (grouped, fraction) = text.split_once(decimal.mark()).unwrap_or((text, ""));
         let is_number = is_digits(fraction) && (is_digits(grouped) || has_thousands(grouped, decimal.other().mark()));
         is_number.then_some(Self { grouped, fraction })
@@ -84,6 +90,13 @@ impl<'a> Digits<'a> {
     /// Returns the digits before the decimal separator, without leading zeros. It is empty for a number below 1.
     pub fn whole(&self) -> String {
         self.grouped.chars().filter(char::is_ascii_digit).skip_while(|digit| *digit == '0').collect()
+    }
+
+    /// Returns whether the digits may be an IP address. A round number such as `1.200.000.000` is none.
+    fn is_address(&self) -> bool {
+        let mut groups = self.grouped.split('.');
+        let has_four_bytes = groups.clone().count() == 4 && groups.all(|group| group.parse::<u8>().is_ok());
+        has_four_bytes && self.fraction.is_empty() && !self.grouped.ends_with("000")
     }
 }
 
@@ -112,15 +125,15 @@ impl<'a> NumberText<'a> {
             let parsed = Digits::parse(digits, decimal)?;
             (exponent.is_none() || (!parsed.grouped.is_empty() && is_digits(parsed.grouped))).then_some(parsed)
         };
-        let number = Self { sign, with_point: read(Decimal::Point), with_comma: read(Decimal::Comma), exponent };
+        let number = Self { sign, with_point: read(Separator::Point), with_comma: read(Separator::Comma), exponent };
         (number.with_point.is_some() || number.with_comma.is_some()).then_some(number)
     }
 
     /// Returns the decimal separator if only one is possible.
-    pub fn decimal(&self) -> Option<Decimal> {
+    pub fn decimal(&self) -> Option<Separator> {
         match (self.with_point, self.with_comma) {
-            (Some(_), None) => Some(Decimal::Point),
-            (None, Some(_)) => Some(Decimal::Comma),
+            (Some(_), None) => Some(Separator::Point),
+            (None, Some(_)) => Some(Separator::Comma),
             _ => None,
         }
     }
@@ -140,8 +153,13 @@ impl<'a> NumberText<'a> {
         self.sign == Sign::Minus || self.may_have_fraction()
     }
 
-    /// Returns whether it is rather a code that a spreadsheet would damage, such as `0815`, an EAN or `+49 170`.
+    /// Returns whether it is rather a code that a spreadsheet would damage, such as `0815`, an EAN, `+49 170` or an IP
+    /// address.
     pub fn is_code(&self) -> bool {
+        if self.sign == Sign::None && self.with_comma.is_some_and(|digits| digits.is_address()) {
+            return true;
+        }
+
         // No code has a decimal comma, so `05,5` is only padded.
         let Some(Digits { grouped, fraction }) = self.with_point else { return false };
         let has_leading_zero = grouped.len() > 1 && grouped.starts_with('0');
@@ -163,11 +181,11 @@ impl<'a> NumberText<'a> {
 
     /// Returns the number as JSON writes it, with all of its decimal places. An ambiguous one needs the separator of its
     /// `column`.
-    pub fn to_json(self, column: Option<Decimal>) -> Option<String> {
+    pub fn to_json(self, column: Option<Separator>) -> Option<String> {
         let digits = match column {
             _ if !self.is_ambiguous() => self.with_point.or(self.with_comma)?,
-            Some(Decimal::Point) => self.with_point?,
-            Some(Decimal::Comma) => self.with_comma?,
+            Some(Separator::Point) => self.with_point?,
+            Some(Separator::Comma) => self.with_comma?,
             None => return None,
         };
 
@@ -185,6 +203,14 @@ pub fn without_minus(text: &str) -> Option<&str> {
     let text = text.strip_prefix('\'').unwrap_or(text);
     let in_brackets = || text.strip_prefix('(')?.strip_suffix(')');
     text.strip_prefix(['-', '−', '–']).or_else(|| text.strip_suffix('-')).or_else(in_brackets)
+}
+
+/// Returns whether a number is written as a spreadsheet shows it. `-20.5` is, and `1.10`, `01.5`, `+3` and `1 250` are not.
+pub fn is_shortest_form(text: &str) -> bool {
+    let unsigned = text.strip_prefix('-').unwrap_or(text);
+    let (whole, fraction) = unsigned.split_once('.').unwrap_or((unsigned, ""));
+    let is_padded = (whole.len() > 1 && whole.starts_with('0')) || fraction.ends_with('0');
+    !whole.is_empty() && is_digits(whole) && is_digits(fraction) && !is_padded
 }
 
 fn is_digits(text: &str) -> bool {
@@ -209,7 +235,7 @@ fn has_thousands(whole: &str, mark: char) -> bool {
 mod tests {
     use super::*;
 
-    fn read(text: &str, column: Option<Decimal>) -> Option<String> {
+    fn read(text: &str, column: Option<Separator>) -> Option<String> {
         NumberText::parse(text)?.to_json(column)
     }
 
@@ -224,6 +250,7 @@ mod tests {
             ("(1,234.50)", "-1234.50"),
             ("+1.234,5", "1234.5"),
             ("1 250", "1250"),
+            ("-1\u{202f}234,56", "-1234.56"),
             ("1'250.5", "1250.5"),
             ("12,34,567", "1234567"),
             (",5", "0.5"),
@@ -236,7 +263,7 @@ mod tests {
 
     #[test]
     fn the_column_decides_only_what_is_ambiguous() {
-        let by_column = |text| [Decimal::Point, Decimal::Comma].map(|column| read(text, Some(column)).unwrap());
+        let by_column = |text| [Separator::Point, Separator::Comma].map(|column| read(text, Some(column)).unwrap());
         assert_eq!(by_column("12.500"), ["12.500", "12500"]);
         assert_eq!(by_column("12,500"), ["12500", "12.500"]);
         assert_eq!(by_column("12.5"), ["12.5", "12.5"]);
@@ -247,7 +274,7 @@ mod tests {
         for text in
             ["", "-", "-1+2", "=1", "--1", "12,-", "1,2,3", "1.2.2027", "2027-01", "12E3", "E-3", "1E+999", "5 kg"]
         {
-            assert_eq!(read(text, Some(Decimal::Point)), None, "{text}");
+            assert_eq!(read(text, Some(Separator::Point)), None, "{text}");
         }
     }
 
