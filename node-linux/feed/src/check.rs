@@ -132,7 +132,11 @@ fn read(
         list.sheets.iter().try_for_each(|sheet| sheet.check_headings(context.memory))?;
     }
 
-    report.reading = list.reading().map(|reading| ListReading { export_cells, ..reading });
+    report.reading = list.reading();
+    if let Some(reading) = &mut report.reading {
+        reading.export_cells = export_cells;
+        reading.further_sheets.iter_mut().for_each(|sheet| sheet.export_cells = export_cells);
+    }
     let joined_problems = report.reading.iter().flat_map(|reading| &reading.numbers).flat_map(NumberColumns::problems);
     for (field, problem) in joined_problems {
         // The problem of a single sheet is reported below, with the name of that sheet.

@@ -128,6 +128,8 @@ fn a_contradicted_column_keeps_its_separator_unless_it_is_written_anew() {
         (["840", "212,5"], ["8.400", "210.5"], "8400 210.5", 1),
         (["840", "212,5"], ["8.400", "210"], "8400 210", 1),
         (["8.400", "212,5"], ["8,400", "212.5"], "8400 212.5", 1),
+        (["1.250", "2,5"], ["950", "2,125"], "950 2.125", 1),
+        (["1,250", "0,750"], ["1.100", "2"], "1100 2", 1),
     ] {
         for heading in ["level", "stock"] {
             let next = column_after(heading, &after, None, &column(heading, &before, None).memory());
@@ -174,6 +176,48 @@ fn other_columns_decide_if_they_agree_and_are_no_codes() {
 
     let stock = read_next("sku,name,stock,a|A,Oil,1.250,1.9", json!({"columns": {"price": ""}}), &FeedMemory::New);
     assert_eq!((stock.field("stock"), stock.report.warnings.len()), (json!([1250]), 1));
+}
+
+#[test]
+fn other_columns_end_no_problem_and_split_no_pieces() {
+    let next = |list, memory: &FeedMemory| read_next(list, json!({"columns": {"price": ""}}), memory);
+    let first = next("sku;name;weight;a|A;Oil;3.301;1", &FeedMemory::New).memory();
+    let second = next("sku;name;weight;a|A;Oil;3.301;1,2", &first);
+    assert_eq!((exported(&second, "weight").as_str(), second.report.warnings.len()), (r#""3.301""#, 1));
+
+    for (list, warnings) in [("sku;name;stock;weight|A;Oil;8.400;1.5", 1), ("sku;name;stock;weight|A;Oil;8.400;1,5", 0)]
+    {
+        let table = next(list, &FeedMemory::New);
+        assert_eq!((table.field("stock"), table.report.warnings.len()), (json!([8400]), warnings));
+    }
+}
+
+#[test]
+fn one_cell_makes_no_numbers_of_codes() {
+    for (before, after, cells) in [
+        (["1.10", "1.20"], ["1.10", "2.0+"], r#""1.10" "2.0+""#),
+        (["1200.10", "1300.10"], ["1200.10", "1300,10"], r#""1200.10" "1300,10""#),
+        (["1200", "1300"], ["1200", "692.760"], r#"1200 "692.760""#),
+        (["692.760", "12.100"], ["692.760", "12.101"], r#""692.760" "12.101""#),
+    ] {
+        let first = column("mark", &before, Some(",")).memory();
+        assert_eq!(exported(&column_after("mark", &after, Some(","), &first), "mark"), cells);
+    }
+}
+
+#[test]
+fn a_column_keeps_the_export_of_release_0_2_5() {
+    for (heading, field, cells, stored, expected) in [
+        ("Lead", "lead", ["<0,010", "<0,010", "0,6"], json!({}), r#""<0,010" "<0,010" "0,6""#),
+        ("No. of items", "no_of_items", ["1.250", "980", "3"], json!({"no_of_items": {"decimal": ","}}), "1250 980 3"),
+    ] {
+        let today = column(heading, &cells, Some(",")).report.reading.unwrap();
+        let released = ListReading { export_cells: None, numbers: serde_json::from_value(stored).unwrap(), ..today };
+        assert_eq!(
+            exported(&column_after(heading, &cells, Some(","), &FeedMemory::Reading(released)), field),
+            expected
+        );
+    }
 }
 
 #[test]

@@ -61,6 +61,10 @@ impl NumberStatistics {
         }
     }
 
+    pub(crate) fn has_numbers(&self) -> bool {
+        self.has_numbers
+    }
+
     fn add_number(&mut self, cell: &Cell, number: NumberText<'_>) {
         self.has_numbers = true;
         self.has_fractions |= number.may_have_fraction();

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use symphony_model::{
     feed::{ColumnRole, FeedMemory, FeedSettings},
-    number::{ColumnContent, NumberColumns, Separator},
+    number::{ColumnContent, NumberColumn, NumberColumns, Separator},
 };
 
 use super::Layout;
@@ -60,11 +60,16 @@ impl NumberSurvey {
     /// Returns the columns by the names of their fields, once the `layout` has those.
     pub(super) fn finish(self, layout: &Layout, memory: &FeedMemory) -> BTreeMap<String, SurveyedColumn> {
         let last = memory.reading().and_then(|last| last.sheet_numbers.as_ref().or(last.numbers.as_ref()));
+        // Release 0.2.5 has stored only the columns that it exported as numbers.
+        let lacks_texts = last.is_some() && memory.reading().is_some_and(|last| last.export_cells.is_none());
 
         let mut surveyed = BTreeMap::new();
-        let mut add = |column: usize, field: &str, heading, statistics| {
+        let mut add = |column: usize, field: &str, heading, statistics: NumberStatistics| {
             let name = layout.headings.name_of(column);
-            let last = last.and_then(|last| last.0.get(field)).cloned();
+            let mut last = last.and_then(|last| last.0.get(field)).cloned();
+            if last.is_none() && lacks_texts && statistics.has_numbers() {
+                last = Some(NumberColumn { content: ColumnContent::Codes, ..NumberColumn::default() });
+            }
             surveyed.insert(field.to_owned(), SurveyedColumn { name, heading, statistics, last });
         };
         for (column, field) in layout.others.iter().filter(|(column, _)| !layout.is_identifier(**column)) {

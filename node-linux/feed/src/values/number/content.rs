@@ -27,14 +27,16 @@ pub(super) struct Shapes {
     measurements: u64,
     /// See [`is_quantity`].
     has_quantity: bool,
+    /// Whether a cell is like `<5` or `4%`. So is the version `2.0+`.
+    has_bound_or_symbol: bool,
     /// Whether a cell is fragile with either separator.
     has_fragile: bool,
     /// Whether a cell may have groups of thousands.
     has_groups: bool,
-    /// The length of the first cell that has such groups, or is too short for them.
-    grouped_len: Option<usize>,
-    /// Whether these cells differ in length, as `980` and `1.250` do. The numbers of parts have one length.
-    has_several_lengths: bool,
+    /// Whether a whole number is too short for such groups, like `980`.
+    has_short_number: bool,
+    /// Whether a whole number has thousands without groups, like the account `1200`.
+    has_long_number: bool,
 }
 
 impl Shapes {
@@ -53,15 +55,16 @@ impl Shapes {
         if cell.is_number || (is_whole && (number.is_code() || digits.ends_with(['-', ')']))) {
             return;
         }
-        let has_bound_or_symbol = digits.len() < cell.text.len();
-        self.has_quantity |= has_bound_or_symbol || is_quantity(digits, is_whole);
+        self.has_bound_or_symbol |= digits.len() < cell.text.len();
+        self.has_quantity |= is_quantity(digits, is_whole);
         self.has_fragile |= !is_shortest_form(digits);
 
         let has_groups = number.is_ambiguous() || (is_whole && digits.contains(['.', ' ']));
         self.has_groups |= has_groups;
         // A lone 0 or -1 often stands for a missing code.
-        if has_groups || (is_whole && digits.len() <= GROUP_LEN && !digits.starts_with(['0', '-'])) {
-            self.has_several_lengths |= *self.grouped_len.get_or_insert(digits.len()) != digits.len();
+        if is_whole && !has_groups && !digits.starts_with(['0', '-']) {
+            self.has_short_number |= digits.len() <= GROUP_LEN;
+            self.has_long_number |= digits.len() > GROUP_LEN;
         }
     }
 
@@ -81,16 +84,19 @@ impl Shapes {
 
         let has_fragile = self.has_fragile || (self.has_groups && separator == Some(Separator::Comma));
         // `980` has grown to `1.250`.
-        let has_first_thousands =
-            self.has_groups && separator != Some(Separator::Point) && last.is_some_and(|last| !last.needs_decimal);
+        let has_first_groups = separator != Some(Separator::Point) && last.is_some_and(|last| !last.needs_decimal);
+        let has_thousands = self.has_groups && !self.has_long_number && (self.has_short_number || has_first_groups);
 
         match last.map(|last| last.content) {
             _ if heading == NumberHeading::Stock => Quantities,
-            None | Some(Codes) if self.are_mostly_texts() => Codes,
+            Some(Codes) => Codes,
+            None if self.are_mostly_texts() => Codes,
             _ if self.has_quantity => Quantities,
+            // "No. of items" looks like the heading of a code.
+            Some(Quantities) if self.has_groups => Quantities,
             _ if has_fragile && heading == NumberHeading::Code => Codes,
-            _ if heading == NumberHeading::Quantity => Quantities,
-            None | Some(Unknown) if has_first_thousands || (self.has_groups && self.has_several_lengths) => Quantities,
+            _ if self.has_bound_or_symbol || heading == NumberHeading::Quantity => Quantities,
+            None | Some(Unknown) if has_thousands => Quantities,
             Some(last) => last,
             None if has_fragile => Codes,
             None => Unknown,

@@ -71,16 +71,24 @@ pub(super) fn choose(cells: &Cells, last: Option<&NumberColumn>, is_stock: bool,
         if !hints.changes_only && cells.have_left(kept, earlier, of_file) {
             Choice { separator: Some(kept.other()), doubt: Some(SeparatorDoubt::NewNotation) }
         } else {
-            // After `12.5`, a first `12,500` may be a slip, unless other cells confirm the point.
+            // After `12.5`, a first `12,500` may be a slip. So may a first `12.500` in a file with commas, or one that
+            // replaces all thousands. Other cells can confirm the point.
             let has_first_thousands = cells.marks.has(kept.other()) && !last.has_thousands;
+            let has_only_new_marks = !cells.marks.overlaps(earlier);
+            let is_odd = has_only_new_marks && (last.has_thousands || of_file == Some(kept.other()));
             let is_confirmed = own.has(kept) || of_file == Some(kept);
-            let is_contradicted = own.has(kept.other()) || (has_first_thousands && !is_confirmed);
+            let is_contradicted = own.has(kept.other()) || ((has_first_thousands || is_odd) && !is_confirmed);
             Choice { separator: Some(kept), doubt: is_contradicted.then_some(SeparatorDoubt::ContradictsLastList) }
         }
     } else if is_needed {
-        let guess = if own.is_empty() { of_file } else { own.only() };
+        // Other columns are the weakest evidence. They change no cell that was read before, and split no pieces.
+        let was_read = last.is_some_and(|last| last.problem.is_some());
+        let splits_pieces = is_stock && hints.columns.is_some_and(|guess| cells.marks.has(guess));
+        let of_columns = if was_read || splits_pieces { None } else { hints.columns };
+
+        let guess = if own.is_empty() { hints.prices.or(of_columns) } else { own.only() };
         // Without a separator, the stock `8.400` was stored as 8400. No guess makes 8.4 of that.
-        let was_counted = is_stock && last.is_some_and(|last| last.problem.is_some());
+        let was_counted = is_stock && was_read;
         let guess = guess.filter(|guess| !(was_counted && cells.marks.has(*guess)));
         guess.map_or(UNKNOWN, |guess| Choice { separator: Some(guess), doubt: None })
     } else {
@@ -135,9 +143,10 @@ impl Cells {
             return false;
         }
 
+        // One cell can cause any one of these.
         let have_marks_changed = !earlier.is_empty();
-        let has_file_changed = self.shown.has(kept.other()) && of_file == Some(kept.other());
-        have_marks_changed || has_file_changed
+        let signs = [have_marks_changed, self.shown.has(kept.other()), of_file == Some(kept.other())];
+        signs.into_iter().filter(|is_there| *is_there).count() >= 2
     }
 }
 
