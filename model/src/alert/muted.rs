@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use super::{NumberLimit, Rule};
 use crate::{
@@ -53,7 +54,7 @@ impl MutedSearch {
         let start = |text: &str| text.chars().take(EXAMPLE_LEN_MAX).collect();
         let name = &rule.recipients.rule;
         for limit in &rule.limits {
-            let Some(value) = nested::get(item, &limit.field) else { continue };
+            let Some(value) = value_of(item, &limit.field, columns) else { continue };
             if !limit.is_muted_by(value, columns) || !rule.chooses(item, &text::searchable(item)) {
                 continue;
             }
@@ -95,6 +96,15 @@ impl MutedLimits {
     }
 }
 
+/// Returns the value of a field. Among the numbers of a list's stock, a word such as "sold out" becomes the availability.
+fn value_of<'a>(item: &'a Item, field: &str, columns: &NumberColumns) -> Option<&'a Value> {
+    let is_stock_of_list = field == "stock" && columns.0.contains_key(field);
+    match nested::get(item, field) {
+        None if is_stock_of_list => nested::get(item, "availability"),
+        value => value,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -124,6 +134,22 @@ mod tests {
         ] {
             let news = muted.update(search(Rule::default(), value), day * 24 * 3_600_000);
             assert_eq!((news.len(), muted.present().count()), (told, present), "day {day}");
+        }
+    }
+
+    #[test]
+    fn a_word_in_the_stock_of_a_list_mutes_its_limit() {
+        let rule = Rule { limits: vec!["stock below 10".parse().unwrap()], ..Rule::default() };
+        for (fields, columns, found) in [
+            (json!({"availability": "out_of_stock"}), json!({"stock": {}}), 1),
+            (json!({"availability": "out_of_stock", "stock": 0}), json!({"stock": {}}), 0),
+            (json!({"availability": "out_of_stock"}), json!({}), 0),
+        ] {
+            let item =
+                json!({"id": "a", "site": "s", "url": "", "title": "Pump", "fields": fields, "scraped_at_ms": 1});
+            let mut search = MutedSearch::default();
+            search.examine(&rule, &serde_json::from_value(item).unwrap(), &serde_json::from_value(columns).unwrap());
+            assert_eq!(search.0.len(), found, "{fields}");
         }
     }
 
