@@ -151,6 +151,7 @@ mod preferences;
 /// The notices about problems: their begin, their end and their withdrawal.
 mod notices {
     pub(crate) mod lifecycle;
+    mod muted_limits;
     pub(crate) mod receivers;
 }
 

@@ -104,10 +104,12 @@ fn read(
     let size_max = if scope == Scope::Whole { UNPACKED_SIZE_MAX } else { GLANCE_SIZE };
     let row_limit = if scope == Scope::Whole { usize::MAX } else { GLANCE_ROWS };
     let mut table = Table::open(content, context.settings, context.memory, size_max)?;
+    let export_cells = Some(context.settings.export_cells.unwrap_or_else(|| context.memory.export_cells()));
     if matches!(table, Table::Empty) {
         report.format = table.describe(&View::Whole);
         // The document has no columns, so the feed keeps those of its last list.
-        report.reading = context.memory.reading().map(|last| ListReading { valid_until_ms: None, ..last.clone() });
+        report.reading =
+            context.memory.reading().map(|last| ListReading { valid_until_ms: None, export_cells, ..last.clone() });
         return Ok(CheckedList::without_rows(stored()));
     }
 
@@ -131,6 +133,10 @@ fn read(
     }
 
     report.reading = list.reading();
+    if let Some(reading) = &mut report.reading {
+        reading.export_cells = export_cells;
+        reading.further_sheets.iter_mut().for_each(|sheet| sheet.export_cells = export_cells);
+    }
     let joined_problems = report.reading.iter().flat_map(|reading| &reading.numbers).flat_map(NumberColumns::problems);
     for (field, problem) in joined_problems {
         // The problem of a single sheet is reported below, with the name of that sheet.

@@ -8,13 +8,14 @@ pub(crate) mod skipped_rows;
 
 use std::{collections::BTreeMap, ops::ControlFlow};
 
-use symphony_extract::locale::{Separator, Sign};
+use symphony_extract::locale::Sign;
 use symphony_model::{
     feed::{ColumnRole, FeedMemory, FeedSettings, ListColumn, ListReading},
     number::NumberColumns,
     text::fold,
 };
 
+pub(crate) use self::number_columns::Evidence;
 use self::number_columns::NumberSurvey;
 use super::{
     compat, currency_choice,
@@ -37,6 +38,7 @@ use crate::{
     remarks::Remarks,
     values::{
         date::Calendar,
+        number::SurveyedColumn,
         price::{PriceColumn, PriceStatistics, amount_of},
     },
     vocabulary::price_heading::{PriceHeading, currency_of_sentence},
@@ -61,7 +63,9 @@ pub(crate) struct Layout {
     pub(crate) key: Key,
     pub(crate) price: Option<PriceChoice>,
     pub(crate) prices: PriceColumn,
-    /// The other columns with numbers.
+    /// The notations in the other columns, by the names of their fields.
+    surveyed: BTreeMap<String, SurveyedColumn>,
+    /// Those of them that have numbers, after [`Layout::decide_numbers`].
     pub(crate) numbers: NumberColumns,
     /// The columns that may name the currency of the price, but are not used for that.
     pub(crate) possible_currencies: Vec<usize>,
@@ -132,6 +136,7 @@ impl Layout {
             width_max: sample.shapes.width_max(&headings),
             has_blocks: block_len.is_some(),
             prices: PriceStatistics::default().decide(None, [].into_iter()),
+            surveyed: BTreeMap::new(),
             numbers: NumberColumns::default(),
             others: BTreeMap::new(),
             possible_currencies: possible_currencies.unwrap_or_default(),
@@ -152,7 +157,7 @@ impl Layout {
         layout.check_ignored(settings, remarks)?;
         let numbers = layout.read_columns(table, view, context, row_limit, remarks)?;
         layout.others.retain(|column, _| block_len.is_none_or(|len| *column < len));
-        layout.numbers = numbers.finish(&layout, context);
+        layout.surveyed = numbers.finish(&layout, memory);
         Ok(layout)
     }
 
@@ -198,7 +203,7 @@ impl Layout {
             inferred: inferred.map(|it| (it.role.name().to_owned(), self.headings.setting(it.column))).collect(),
             headings: roles.map(|(role, column)| (role.name().to_owned(), heading(column))).collect(),
             key: self.key.describe(&self.headings),
-            decimal: self.decimal_of_prices().map(|it| it.mark().to_string()),
+            decimal: self.prices.separator().map(|it| it.mark().to_string()),
             divisor: self.price.as_ref().map(|it| it.scale.divisor()).filter(|divisor| *divisor > 1),
             confirmed_currency: self.confirmed_currency.clone(),
             ..ListReading::default()
@@ -297,15 +302,13 @@ impl Layout {
         self.confirmed_currency = settings.currency.clone().filter(|_| was_confirmed || is_stated == Some(true));
         let overruling = stated.filter(|_| was_confirmed && is_stated == Some(false));
         let set_sign = overruling.or(currency.map(Sign::from_currency));
-        let separator =
-            settings.decimal.as_deref().map(|it| if it == "," { Separator::Comma } else { Separator::Point });
         let signs = [heading_sign, set_sign, headings.title_sign, note_sign];
         self.remove_columns_with_roles(&mut used, settings);
         // The second "Note" stays `note_2` when the first is left out.
         used.extend(headings.ignored.iter().map(|(column, heading)| (*column, heading.as_str())));
         self.others = field_names(&used, &self.roles);
         self.others.retain(|column, _| !headings.ignored.contains_key(column));
-        self.prices = statistics.decide(separator, signs.into_iter().flatten());
+        self.prices = statistics.decide(settings.separator(), signs.into_iter().flatten());
         self.lines = lines;
         self.footer = footer.filter(|_| has_prices);
         self.last_row = last_row;
