@@ -1,7 +1,7 @@
 //! Keeps a node's state in NOR flash, so that a power failure leaves the old state or the new one.
 //!
 //! The program provides a [`NorFlash`] of `embedded-storage`, and a range of at least two *pages* of `ERASE_SIZE` bytes.
-//! A page must hold [`crate::SupervisedNode::BUFFER_SIZE`] bytes. `READ_SIZE` and `WRITE_SIZE` may be up to 32. No word
+//! Pages of [`crate::SupervisedNode::BUFFER_SIZE`] bytes suffice. `READ_SIZE` and `WRITE_SIZE` may be up to 32. No word
 //! is written twice, so the flash need not be a `MultiwriteNorFlash`. If a power failure can leave words that fail their
 //! ECC, `read` must return any bytes for those, and no error.
 //!

@@ -72,6 +72,23 @@ fn a_weak_bit_costs_at_most_the_newest_state() {
 }
 
 #[test]
+fn a_weak_record_that_reads_well_again_does_not_undo_the_next_save() {
+    let mut chip = Chip::new(RELEASED_RING);
+    for term in 6..=9 {
+        chip.save(term).unwrap();
+        for weak_byte in 0..2 * PAGE {
+            let mut weak = Chip { weak_byte, wrong_reads: u8::MAX, ..chip.clone() };
+            let mut store = weak.store();
+            let _: State = store.load(&mut weak, [1; 8], &mut [0; SIZE]).unwrap();
+
+            weak.wrong_reads = 0;
+            store.save(&mut weak, &state(99), &mut [0; SIZE]).unwrap();
+            assert_eq!(weak.load().unwrap().term(), Term(99), "term {term}, byte {weak_byte}");
+        }
+    }
+}
+
+#[test]
 fn foreign_data_are_refused_and_kept() {
     let mut chip = Chip::new(&[0x42; 2 * PAGE]);
     assert_eq!(chip.save(1), Err(FlashError::Damaged));

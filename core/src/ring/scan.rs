@@ -29,6 +29,8 @@ pub struct Scan<'b> {
     latest_page: Option<u32>,
     free: u32,
     sequence: u32,
+    /// The words that are neither erased nor part of an intact record.
+    damaged_words: u32,
     first_erased_page: Option<u32>,
     last_foreign_page: Option<u32>,
 }
@@ -67,6 +69,7 @@ impl<'b> Scan<'b> {
             latest_page: None,
             free: 0,
             sequence: 0,
+            damaged_words: 0,
             first_erased_page: None,
             last_foreign_page: None,
         }
@@ -110,8 +113,9 @@ impl<'b> Scan<'b> {
     pub fn finish(&self) -> Option<Cursor> {
         let layout = self.layout;
         if let Some(page) = self.latest_page {
-            // One number is left out. A torn record may have it, and its weak cells may read as intact at a later start.
-            let sequence = self.sequence.saturating_add(1);
+            // The weak cells of a damaged record may read as intact at a later start, so the next number must be higher
+            // than its unknown one. That record has left out numbers too, but only for the damage before it.
+            let sequence = self.sequence.saturating_add(self.damaged_words + 1);
             return Some(Cursor { free: self.free, sequence, ..Cursor::after(layout, page) });
         }
 
@@ -160,6 +164,7 @@ impl<'b> Scan<'b> {
             self.offset += self.layout.word_size;
             if word.iter().any(|byte| *byte != ERASED) {
                 self.used = self.offset;
+                self.damaged_words += 1;
             }
             if rest.first_chunk() == Some(&MAGIC.to_le_bytes()) {
                 return;

@@ -139,6 +139,11 @@ fn the_fifth_restart_raises_an_alarm_that_lasts_as_long_as_the_loop() {
         }
         assert_eq!(world.reported(1), [alarm]);
         world.run_until(period * 2 + GRACE, |world| all_show(world, &[]));
+
+        world.run(GRACE);
+        world.start(3);
+        world.run(TIMEOUT * 5);
+        assert!(all_show(&world, &[]), "one restart after the loop");
     }
 }
 

@@ -83,6 +83,10 @@ impl Checked {
         // Zero stands for a member that this node has never met.
         let has_restarted = earlier != boot && earlier != Boot(0);
         self.restarts.tick(has_restarted);
+        if self.restarts.count >= LOOP_RESTARTS_MIN && !self.keeps_restarting() {
+            // The loop is over, so the restart for its repair must not continue it.
+            self.restarts = Series::default();
+        }
         if has_restarted {
             self.health = Health::default();
         }
