@@ -81,6 +81,7 @@ def environment(target: Target) -> dict[str, str]:
         "CARGO_MANIFEST_DIR": str(target.folder),
         "CARGO_PKG_NAME": target.package,
         "CARGO_PKG_VERSION": target.version,
+        "CARGO_PKG_VERSION_PATCH": target.version.split(".")[2],
         "CARGO_TARGET_TMPDIR": str(ROOT / "target/tmp"),
         "SYMPHONY_VERSION": target.version,
     }
