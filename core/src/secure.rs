@@ -166,7 +166,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
             self.end_visit(peer.id);
             let new = Connection::new(peer.id, self.highest_counter(), now, local.settings.timing.heartbeat_interval);
             match self.connections.get_mut(index) {
-                Some(connection) => *connection = new,
+                Some(connection) => {
+                    // The displaced peer may be noted as a leader. Its replies must not pass for those of a visitor.
+                    let displaced = connection.peer;
+                    *connection = new;
+                    self.end_visit(displaced);
+                }
                 None => drop(self.connections.push(new)),
             }
         }
