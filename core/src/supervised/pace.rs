@@ -22,7 +22,7 @@ pub(super) struct Pace {
     /// A longer turn is slow.
     turn_max: Duration,
     turn_began_at: Instant,
-    /// What has held this turn up.
+    /// The activity that has delayed this turn.
     slow_activity: Stall,
     slow_turns_in_a_row: u8,
     /// The latest save has stalled the loop. The next one will too, however long the cluster is quiet until then.

@@ -32,7 +32,7 @@ pub struct Config<'a> {
     /// for example during a self-test, the node leads only if no other can. Off by default.
     pub expects_work: bool,
     /// The data sheet's limit of erasures for a page of the flash. With it, new values and votes wait if the flash
-    /// would not last for 20 days. Without it, nothing waits, and [`symphony_raft::Alarm::FlashWears`] assumes 10,000.
+    /// would not last for 20 days. Without it, neither waits, and [`symphony_raft::Alarm::FlashWears`] assumes 10,000.
     pub erasures: Option<u32>,
     /// Off for [`crate::run`], which has no handle through which work could hold a lease, or an address be corrected.
     pub(crate) has_handle: bool,

@@ -28,7 +28,7 @@ const FIRST_LEASE_TICKS: u16 = 3;
 #[derive(Debug, Default)]
 pub(crate) struct Interruptions {
     series: Series,
-    /// What has happened in this tick.
+    /// Whether this tick has had an interruption, and the cause of a slow turn in it.
     is_interrupted: bool,
     slow_turn: Option<Stall>,
 

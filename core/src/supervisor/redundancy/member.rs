@@ -43,7 +43,7 @@ pub(super) struct Health {
     pub(super) clock: ClockCheck,
     /// For this many more ticks, the member gets a probe in every heartbeat interval.
     doubt_ticks: u16,
-    /// It has done so in this tick.
+    /// The member has answered a probe in this tick.
     has_answered_probe: bool,
 }
 

@@ -16,7 +16,7 @@
 
 use crate::{Duration, Instant, alarm::ALARM_TIME, flash::Endurance};
 
-/// A year and ten days, with margins.
+/// The flash must last for a year without an alarm, and for ten days with one. Both times include a margin.
 const GOOD_LIFE: Duration = Duration::from_secs(400 * 24 * 3600);
 const SHORTEST_LIFE: Duration = Duration::from_secs(20 * 24 * 3600);
 

@@ -17,7 +17,7 @@ const BOOTS_SKIPPED: u32 = 1000;
 /// After more datagrams of a stranger, its request may be a recording from when it led.
 const REQUEST_AGE_MAX: u32 = 16;
 
-/// The stranger that the node has decided to ask what it remembers.
+/// A stranger whose handshake reply the node awaits.
 #[derive(Clone, Copy)]
 pub struct AskedStranger {
     pub id: NodeId,
