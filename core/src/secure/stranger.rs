@@ -19,7 +19,7 @@ const REQUEST_AGE_MAX: u32 = 16;
 /// An authentic datagram of a node that is not a peer, but may be a member that this node does not know yet.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum FromStranger<'a> {
-    /// A handshake request, and what it claims to remember that this node does not.
+    /// A handshake request. It has a `conflict` if it remembers another state of this node.
     Request { source: Source, origin: u32, leads: bool, has_met_receiver: bool, conflict: Option<Conflict> },
     /// The reply of a stranger that this node has [asked](Connections::ask_stranger).
     Reply { counter: u32, reply: Reply },
@@ -35,6 +35,8 @@ pub(crate) enum FromStranger<'a> {
 ///
 /// Its incarnation comes from a request, which may be a replay, and it has no replay window. So this node uses only
 /// what stays true in a replay: a newer document, or what the stranger remembers of this node.
+///
+/// The place also holds the request of an unfamiliar peer that leads: see [`Connections::note_leading_peer`].
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Visitor {
     id: NodeId,
@@ -66,6 +68,12 @@ enum Owed {
     Reply,
     /// The version of this node's document. The visitor then sends its newer one.
     Version,
+}
+
+impl Visitor {
+    const fn new(id: NodeId, request: Source, origin: u32, purpose: Purpose, owed: Option<Owed>) -> Self {
+        Self { id, incarnation: request.sender, purpose, origin, request: request.counter, owed }
+    }
 }
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALUE_MAX> {
@@ -133,16 +141,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
 
     /// Makes the sender of a request the visitor.
     pub(crate) fn begin_visit(&mut self, id: NodeId, request: Source, origin: u32) {
-        let owed = Some(Owed::Reply);
-        let Source { sender: incarnation, counter: request, .. } = request;
-        self.visitor = Some(Visitor { id, incarnation, purpose: Purpose::Document, origin, request, owed });
+        self.visitor = Some(Visitor::new(id, request, origin, Purpose::Document, Some(Owed::Reply)));
     }
 
     /// Asks the sender of a request what it remembers of this node.
     pub(crate) fn ask_stranger(&mut self, id: NodeId, request: Source, origin: u32, leads: bool) {
-        let owed = Some(Owed::Request);
-        let Source { sender: incarnation, counter: request, .. } = request;
-        self.visitor = Some(Visitor { id, incarnation, purpose: Purpose::Reply { leads }, origin, request, owed });
+        self.visitor = Some(Visitor::new(id, request, origin, Purpose::Reply { leads }, Some(Owed::Request)));
     }
 
     /// Returns whether the visitor may bring a document, or may be a second leader.
@@ -152,9 +156,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
 
     /// Remembers the request in which an unfamiliar peer has said that it leads. Its connection asks for the reply.
     pub(super) fn note_leading_peer(&mut self, id: NodeId, request: Source, origin: u32) {
-        let purpose = Purpose::Reply { leads: true };
-        let Source { sender: incarnation, counter: request, .. } = request;
-        self.visitor = Some(Visitor { id, incarnation, purpose, origin, request, owed: None });
+        self.visitor = Some(Visitor::new(id, request, origin, Purpose::Reply { leads: true }, None));
     }
 
     /// Returns whether a node has said that it leads, shortly before its datagram with this counter.
