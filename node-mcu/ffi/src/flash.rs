@@ -2,16 +2,14 @@
 
 use core::{ffi::c_void, mem::MaybeUninit, ptr::NonNull};
 
-use symphony_raft::{
-    Boot,
-    flash::{ErrorType, FlashError, NorFlash, NorFlashErrorKind, ReadNorFlash, Store},
-};
+use symphony_raft::flash::{ErrorType, FlashError, NorFlash, NorFlashErrorKind, ReadNorFlash, Store};
 
 use crate::{
     Error, bytes, bytes_mut, code,
     codes::sy_error::*,
     required,
     sizes::{SY_SLOT_SIZE, State},
+    slots::encode_loaded,
 };
 
 /// Pages of NOR flash, like the NorFlash of Rust's embedded-storage. Erase them before the first start, and never again.
@@ -79,8 +77,7 @@ pub unsafe extern "C" fn sy_store_open(
         // SAFETY: an `sy_store` has the size and the alignment for an `OpenStore`: see `layout`.
         unsafe { place.write(OpenStore { mark: OPEN, store }) };
 
-        let state = state?;
-        *size = if state.boot() == Boot(0) { 0 } else { state.encode(buffer)?.len() };
+        *size = encode_loaded(&state?, buffer)?;
         Ok(())
     })
 }

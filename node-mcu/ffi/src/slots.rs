@@ -45,7 +45,7 @@ pub unsafe extern "C" fn sy_load_state(
         let buffer = unsafe { bytes_mut(state, capacity) }?;
         // A new node gets its salt from its configuration.
         let state: State = slots::load(&mut required(slots)?, [0; 8], &mut [0; SY_SLOT_SIZE])?;
-        *size = if state.boot() == Boot(0) { 0 } else { state.encode(buffer)?.len() };
+        *size = encode_loaded(&state, buffer)?;
         Ok(())
     })
 }
@@ -62,6 +62,11 @@ pub unsafe extern "C" fn sy_save_state(slots: Option<&sy_slots>, state: *const u
         let state = State::decode(unsafe { bytes(state, size) }?)?;
         Ok(slots::save(&mut required(slots)?, &state, &mut [0; SY_SLOT_SIZE])?)
     })
+}
+
+/// Encodes a state that was loaded, and returns its size. A node that has never run has the size 0.
+pub(crate) fn encode_loaded(state: &State, buffer: &mut [u8]) -> Result<usize, Error> {
+    Ok(if state.boot() == Boot(0) { 0 } else { state.encode(buffer)?.len() })
 }
 
 impl SlotMemory for &sy_slots {
