@@ -12,7 +12,7 @@ use symphony_model::feed::{
 use crate::{
     cell::Row,
     columns::{
-        layout::{Context, Evidence, LIST_ROWS_MAX, Layout},
+        layout::{Context, LIST_ROWS_MAX, Layout, SeparatorEvidence},
         lines::{Line, Position},
         sheets::{self, ExaminedView},
     },
@@ -214,7 +214,7 @@ fn decide_numbers(sheets: &mut [Sheet], settings: &FeedSettings) {
     let all: Vec<_> = sheets.iter().map(|sheet| sheet.layout.evidence(None)).collect();
     for sheet in sheets {
         let others = all.iter().enumerate().filter(|(index, _)| *index != sheet.index);
-        let evidence = others.fold(Evidence::default(), |sum, (_, evidence)| sum.union(*evidence));
+        let evidence = others.fold(SeparatorEvidence::default(), |sum, (_, evidence)| sum.union(*evidence));
         sheet.layout.decide_numbers(&sheet.view, evidence, settings);
     }
 }

@@ -15,8 +15,8 @@ use symphony_model::{
     text::fold,
 };
 
-pub(crate) use self::number_columns::Evidence;
 use self::number_columns::NumberSurvey;
+pub(crate) use self::number_columns::SeparatorEvidence;
 use super::{
     compat, currency_choice,
     dates::DateColumns,

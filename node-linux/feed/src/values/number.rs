@@ -6,7 +6,7 @@ mod separator;
 use symphony_model::number::{ColumnContent, Notation, NumberColumn, NumberText, Separator};
 
 pub(crate) use self::separator::{Hints, Separators};
-use self::{content::Shapes, separator::Cells};
+use self::{content::ContentSigns, separator::Cells};
 use super::{price::has_digit, stock};
 use crate::{cell::Cell, vocabulary::hint::NumberHeading};
 
@@ -17,7 +17,7 @@ const UNITS_MAX: usize = 16;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct NumberStatistics {
     cells: Cells,
-    shapes: Shapes,
+    signs: ContentSigns,
     has_numbers: bool,
     has_fractions: bool,
     units: Vec<String>,
@@ -44,7 +44,7 @@ impl NumberStatistics {
 
         let digits = Notation::split(&cell.text).number;
         let number = NumberText::parse(digits);
-        self.shapes.add(cell, digits, number);
+        self.signs.add(cell, digits, number);
         if let Some(number) = number {
             self.add_number(cell, number);
         }
@@ -82,7 +82,7 @@ impl SurveyedColumn {
 
     /// Decides how the column is read; none if it has never held a number.
     pub(crate) fn decide(&self, hints: Hints) -> Option<NumberColumn> {
-        let NumberStatistics { cells, shapes, has_numbers, has_fractions, .. } = &self.statistics;
+        let NumberStatistics { cells, signs, has_numbers, has_fractions, .. } = &self.statistics;
         let last = self.last.as_ref();
         if !has_numbers {
             // A column keeps its separator while it is empty.
@@ -94,7 +94,7 @@ impl SurveyedColumn {
         let content = self.content(decimal);
         // Nobody is asked for the separator of part numbers.
         let has_no_numbers =
-            content == ColumnContent::Codes && (self.heading == NumberHeading::Code || shapes.are_mostly_texts());
+            content == ColumnContent::Codes && (self.heading == NumberHeading::Code || signs.are_mostly_texts());
         let doubt = choice.doubt.filter(|_| !has_no_numbers);
 
         let continued = last.filter(|last| last.decimal == decimal);
@@ -114,7 +114,7 @@ impl SurveyedColumn {
     }
 
     fn content(&self, separator: Option<Separator>) -> ColumnContent {
-        self.statistics.shapes.content(self.heading, self.last.as_ref(), separator)
+        self.statistics.signs.content(self.heading, self.last.as_ref(), separator)
     }
 
     /// Returns the units of this list, and then those of earlier lists, whose items may still be there.

@@ -27,14 +27,14 @@ pub(super) struct NumberSurvey {
 
 /// The separators that some columns show.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Evidence {
+pub(crate) struct SeparatorEvidence {
     /// Those of quantities.
     certain: Separators,
     /// Those of cells such as `28.11`, which may be a day. They can only contradict the others.
     possible: Separators,
 }
 
-impl Evidence {
+impl SeparatorEvidence {
     pub(crate) fn union(self, other: Self) -> Self {
         Self { certain: self.certain.union(other.certain), possible: self.possible.union(other.possible) }
     }
@@ -87,19 +87,19 @@ impl NumberSurvey {
 
 impl Layout {
     /// Returns the separators that the prices and the other columns show, apart from the field `except`.
-    pub(crate) fn evidence(&self, except: Option<&str>) -> Evidence {
-        let mut evidence = Evidence::default();
+    pub(crate) fn evidence(&self, except: Option<&str>) -> SeparatorEvidence {
+        let mut evidence = SeparatorEvidence::default();
         evidence.certain.add(self.prices.separator());
         for (_, column) in self.surveyed.iter().filter(|(field, _)| Some(field.as_str()) != except) {
             let certain = column.evidence(ColumnContent::Quantities);
             let possible = column.evidence(ColumnContent::Unknown);
-            evidence = evidence.union(Evidence { certain, possible });
+            evidence = evidence.union(SeparatorEvidence { certain, possible });
         }
         evidence
     }
 
     /// Decides how the columns are read.
-    pub(crate) fn decide_numbers(&mut self, view: &View, other_sheets: Evidence, settings: &FeedSettings) {
+    pub(crate) fn decide_numbers(&mut self, view: &View, other_sheets: SeparatorEvidence, settings: &FeedSettings) {
         let decide = |(field, column): (&String, &SurveyedColumn)| {
             let mut of_sheet = self.evidence(Some(field));
             // Where commas separate the cells, `20.5` is evidence enough. The stock needs more, because its number is stored.

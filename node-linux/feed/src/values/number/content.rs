@@ -17,7 +17,7 @@ const GROUP_LEN: usize = 3;
 #[derive(Clone, Debug, Default)]
 // Each is an independent observation.
 #[allow(clippy::struct_excessive_bools)]
-pub(super) struct Shapes {
+pub(super) struct ContentSigns {
     numbers: u64,
     /// Other cells with digits, such as dates.
     others: u64,
@@ -39,7 +39,7 @@ pub(super) struct Shapes {
     has_long_number: bool,
 }
 
-impl Shapes {
+impl ContentSigns {
     /// Notes a cell with a digit. `digits` is its text without a bound or a symbol, and `number` what that means.
     pub(super) fn add(&mut self, cell: &Cell, digits: &str, number: Option<NumberText<'_>>) {
         let Some(number) = number else {
