@@ -7,6 +7,7 @@
 //! notices wait in the outbox.
 //!
 //! - `findings`, `members`, `failovers`, `replicas`, `rollback`: say which faults are there.
+//! - `subject`: what can fail, and how long each kind of fault may last without a notice.
 //! - `log`: decides when a fault has lasted, when it has ended, and which notice is due. `repeats` counts short failures.
 //! - `claims`: lets one of several managers send each notice. `wording` has its text.
 
@@ -20,6 +21,7 @@ pub mod replicas;
 mod rollback;
 #[cfg(test)]
 mod stories;
+mod subject;
 pub mod wording;
 
 use std::time::Duration;
@@ -34,6 +36,7 @@ pub use self::{
     findings::Findings,
     log::{Event, FaultLog, MailedFault, News},
     members::ClusterHealth,
+    subject::Subject,
 };
 use crate::stages::DATABASE_ADVICE;
 
@@ -58,51 +61,6 @@ const OBSERVE_EVERY_MAX: Duration = Duration::from_secs(5);
 const OBSERVE_EVERY_MIN: Duration = Duration::from_millis(100);
 /// Observations within `mail.fault_after`, if that is short.
 const OBSERVATIONS_MIN: u32 = 12;
-
-/// What has failed. The gravest comes first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum Subject {
-    /// The database.
-    Database,
-    /// The database has lost changes that it had confirmed.
-    Rollback,
-    /// No node leads, or the leader accepts no writes.
-    Leader,
-    /// The message queue.
-    Queue,
-    /// A disk of a manager's machine has little free space.
-    Disk,
-    /// A manager does not answer web nodes, or cannot answer scrapers.
-    Manager,
-    /// A scraper.
-    Scraper,
-    /// The FTP server.
-    Files,
-    /// The mail server.
-    Mails,
-    /// A channel that does not take the notice about another fault.
-    Channel,
-    /// The monitor or the state file in the settings of a manager.
-    Setup,
-    /// Leaders that keep failing.
-    Failovers,
-    /// A member of the election.
-    Member,
-    /// One of several managers. Only the leader sees this fault.
-    ManagerReplica,
-    /// One of several scrapers. Only the leader sees this fault.
-    ScraperReplica,
-    /// The certificates of Symphony's processes.
-    Certificate,
-    /// The dead letters of one cause.
-    Letters,
-    /// A publisher whose messages are stored, but wrong.
-    Publisher,
-    /// A subject of a later release.
-    #[serde(other)]
-    Other,
-}
 
 /// A fault with its cause and its remedy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -171,27 +129,8 @@ pub struct Observation {
     pub faults: Vec<Fault>,
     /// The subjects that cannot be judged now. Their faults neither age nor end.
     pub unknown: Vec<Subject>,
-}
-
-impl Subject {
-    /// Returns whether it is one of several managers or scrapers.
-    #[must_use]
-    pub fn is_replica(self) -> bool {
-        matches!(self, Self::ManagerReplica | Self::ScraperReplica)
-    }
-
-    /// Returns whether the end of such a fault is good news. Lost changes stay lost when their problem expires.
-    fn can_resolve(self) -> bool {
-        self != Self::Rollback
-    }
-
-    /// Returns whether no restart or failover causes such a fault, so that waiting would not end it.
-    fn is_certain(self) -> bool {
-        matches!(
-            self,
-            Self::Rollback | Self::Disk | Self::Failovers | Self::Certificate | Self::Letters | Self::Publisher
-        )
-    }
+    /// Whether a manager has made it before its database was open. Most subjects are then unknown.
+    is_without_database: bool,
 }
 
 impl Fault {
@@ -240,32 +179,17 @@ impl Fault {
 }
 
 impl Observation {
+    /// Returns an observation that has judged all subjects, and has found these faults.
+    #[must_use]
+    pub fn new(faults: Vec<Fault>) -> Self {
+        Self { faults, ..Self::default() }
+    }
+
     /// Returns the observation of a manager that has not opened the database yet, and can judge nothing else.
     #[must_use]
     pub fn without_database(error: &str, now_ms: i64) -> Self {
-        use Subject::{
-            Certificate, Failovers, Files, Leader, Letters, Mails, Manager, Member, Other, Publisher, Queue, Rollback,
-            Scraper,
-        };
         let stage = Stage::new(StageName::Database).failed(error, DATABASE_ADVICE);
-        Self {
-            faults: Vec::from_iter(Fault::from_stage(&stage, now_ms)),
-            unknown: vec![
-                Rollback,
-                Leader,
-                Queue,
-                Manager,
-                Scraper,
-                Files,
-                Mails,
-                Failovers,
-                Member,
-                Certificate,
-                Letters,
-                Publisher,
-                Other,
-            ],
-        }
+        Self { is_without_database: true, ..Self::new(Vec::from_iter(Fault::from_stage(&stage, now_ms))) }
     }
 
     /// Returns whether a fault of this subject is there.
@@ -278,6 +202,13 @@ impl Observation {
     pub fn set_aside(&mut self, subject: Subject) {
         self.faults.retain(|fault| fault.subject != subject);
         self.unknown.push(subject);
+    }
+
+    /// Returns whether a fault that an earlier observation has found is known to be gone.
+    fn rules_out(&self, fault: &Fault) -> bool {
+        let lacks_database = self.is_without_database && !fault.subject.is_known_without_database();
+        let is_unknown = lacks_database || self.unknown.contains(&fault.subject);
+        !is_unknown && self.faults.iter().all(|seen| seen.id != fault.id)
     }
 }
 

@@ -24,7 +24,7 @@ impl Findings {
     #[must_use]
     pub fn judge(self, unwatched: &[Subject], now_ms: i64) -> Observation {
         let Self { stages, cluster, letters, mut certificates, others } = self;
-        let mut seen = Observation { faults: others, unknown: Vec::new() };
+        let mut seen = Observation::new(others);
         seen.faults.extend(stages.iter().filter_map(|stage| Fault::from_stage(stage, now_ms)));
         seen.faults.retain(|fault| !unwatched.contains(&fault.subject));
 

@@ -19,6 +19,7 @@ pub use self::entry::MailedFault;
 use super::{
     Fault, MailClaim, MailGrant, Observation, Subject,
     repeats::{RepeatRule, Repeats},
+    subject::Patience,
 };
 
 /// A fault is shown after this fraction of `mail.fault_after`, so that a failover is no problem.
@@ -98,14 +99,12 @@ impl FaultLog {
         let step = step.min(STEP_MAX);
         self.age += step;
 
-        let Observation { faults, unknown } = observation;
-        let is_seen = |id: &str| faults.iter().any(|fault| fault.id == id);
         for entry in self.entries.values_mut() {
-            if !is_seen(&entry.fault.id) && !unknown.contains(&entry.fault.subject) {
+            if observation.rules_out(&entry.fault) {
                 entry.note_absence(step, now_ms);
             }
         }
-        for fault in faults {
+        for fault in observation.faults {
             self.note_presence(fault, step);
         }
 
@@ -214,11 +213,7 @@ impl FaultLog {
 
     /// Returns the series of a fault that is seen now; none if short failures of its subject mean nothing.
     fn count_failure(&mut self, fault: &Fault, has_begun: bool) -> Option<Series> {
-        // A leader's absences are counted as failovers. The ways to the owner are retried, and a mail server that greylists
-        // refuses every first attempt.
-        if fault.subject.is_certain()
-            || matches!(fault.subject, Subject::Leader | Subject::Mails | Subject::Channel | Subject::Setup)
-        {
+        if !fault.subject.can_flap() {
             return None;
         }
         let pause_max = self.fault_after.saturating_mul(PAUSE_FACTOR);
@@ -238,16 +233,14 @@ impl FaultLog {
     fn new_entry(&self, fault: Fault) -> Entry {
         let short_time = self.short_time();
         let is_at_start = self.age <= short_time;
-        let mailed_after = match fault.subject {
+        let patience = fault.subject.patience();
+        let mailed_after = match patience {
             // The wait collects the letters of a burst.
-            subject if subject.is_certain() => short_time,
-            // Under Compose, the scraper starts only after the queue, and the manager after the web nodes.
-            Subject::Database | Subject::Queue | Subject::Scraper | Subject::Manager if is_at_start => {
-                self.fault_after.saturating_mul(START_FACTOR)
-            }
-            _ => self.fault_after,
+            Patience::Short => short_time,
+            Patience::LongAtStart if is_at_start => self.fault_after.saturating_mul(START_FACTOR),
+            Patience::LongAtStart | Patience::Usual => self.fault_after,
         };
-        let shown_after = if fault.subject.is_certain() { Duration::ZERO } else { short_time };
+        let shown_after = if patience == Patience::Short { Duration::ZERO } else { short_time };
         Entry::new(fault, shown_after, mailed_after, self.fault_after / ENDED_DIVISOR)
     }
 

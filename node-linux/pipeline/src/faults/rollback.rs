@@ -56,7 +56,7 @@ mod tests {
         let mut notice_after = |faults: &[&Fault]| {
             for _ in 0..10 {
                 let faults = faults.iter().copied().cloned().collect();
-                log.update(Observation { faults, unknown: Vec::new() }, Duration::from_secs(1), 0);
+                log.update(Observation::new(faults), Duration::from_secs(1), 0);
             }
             let news = log.due(0);
             log.note_mail(&news, 0);

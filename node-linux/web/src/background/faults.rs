@@ -52,7 +52,7 @@ pub(crate) async fn watch(web: WebState, managers: Managers, cluster: Cluster) {
         let step = observed_at.elapsed();
         observed_at += step;
         own.log.update(seen, step, now_ms());
-        stand_in.update(Observation { faults: of_cluster, unknown: Vec::new() }, step, now_ms());
+        stand_in.update(Observation::new(of_cluster), step, now_ms());
         stand_in.forget_ended();
 
         let mut faults = reported.unwrap_or_else(|| stand_in.shown());

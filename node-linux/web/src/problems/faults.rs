@@ -28,14 +28,7 @@ pub(super) fn read(web: &WebState, database_error: Option<String>) -> Vec<Proble
 /// Returns the faults that belong to no stage of the pipeline, such as those of members, disks and certificates.
 pub(crate) fn faults_beside_stages(web: &WebState) -> Vec<ProblemEntry> {
     let faults = web.faults.borrow();
-    let is_beside = |subject| {
-        matches!(
-            subject,
-            Subject::Rollback | Subject::Disk | Subject::Failovers | Subject::Member | Subject::Certificate
-        )
-    };
-    let beside = faults.iter().filter(|fault| is_beside(fault.subject) || fault.subject.is_replica());
-    beside.cloned().map(entry).collect()
+    faults.iter().filter(|fault| is_beside_stages(fault.subject)).cloned().map(entry).collect()
 }
 
 /// Leaves one entry for a failing mail server. That of its unsent mails takes the place of the fault, and gets its start.
@@ -45,19 +38,37 @@ pub(super) fn merge_mail_server(faults: &mut Vec<ProblemEntry>, stored: &mut [Pr
     faults.retain(|fault| !fault.is_of_mail_server());
 }
 
+/// Returns whether the Pipeline page lists such a fault below its stages.
+fn is_beside_stages(subject: Subject) -> bool {
+    use Subject::*;
+    match subject {
+        Rollback | Disk | Failovers | Member | ManagerReplica | ScraperReplica | Certificate => true,
+        // These mark a stage.
+        Database | Leader | Queue | Manager | Scraper | Files | Mails | Letters => false,
+        // Only the Problems page has these.
+        Channel | Setup | Publisher | Other => false,
+    }
+}
+
+/// Returns the page that the problem links to.
+fn page(subject: Subject) -> &'static str {
+    use Subject::*;
+    match subject {
+        Member | Leader | Failovers | Certificate => "/app/cluster",
+        Channel => "/app/settings#channels",
+        Publisher | Rollback => "/app/items",
+        Database | Queue | Disk | Manager | Scraper | Files | Mails | Setup | ManagerReplica | ScraperReplica
+        | Letters | Other => "/app/pipeline",
+    }
+}
+
 fn entry(Fault { subject, title, cause, remedy, since_ms, .. }: Fault) -> ProblemEntry {
-    let page = match subject {
-        Subject::Member | Subject::Leader | Subject::Failovers | Subject::Certificate => "/app/cluster",
-        Subject::Channel => "/app/settings#channels",
-        Subject::Publisher | Subject::Rollback => "/app/items",
-        _ => "/app/pipeline",
-    };
     let entry = ProblemEntry {
         kind: ProblemKind::Fault,
         title,
         cause,
         remedy,
-        page: page.to_owned(),
+        page: page(subject).to_owned(),
         count: 1,
         since_ms: Some(since_ms),
         detail: subject.is_replica().then_some(ProblemDetail::LostReplicas),

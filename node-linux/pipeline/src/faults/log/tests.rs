@@ -37,7 +37,7 @@ impl Manager {
                 .map(|(id, subject)| Fault::new(id, *subject, id, &format!("as at {now_ms}"), "how", now_ms))
                 .collect();
             let step = Duration::from_secs(STEP_S.unsigned_abs());
-            self.log.update(Observation { faults, unknown: unknown.to_vec() }, step, now_ms);
+            self.log.update(Observation { unknown: unknown.to_vec(), ..Observation::new(faults) }, step, now_ms);
 
             let news = self.log.due(now_ms);
             if self.can_mail && !news.is_empty() {
@@ -175,7 +175,7 @@ fn a_sleep_of_the_machine_makes_no_fault_lasting() {
     let mut manager = Manager::running();
     manager.sees(&[QUEUE], STEP_S);
     let faults = vec![Fault::new("queue", Subject::Queue, "", "", "", 0)];
-    manager.log.update(Observation { faults, unknown: Vec::new() }, Duration::from_secs(8 * 3600), 0);
+    manager.log.update(Observation::new(faults), Duration::from_secs(8 * 3600), 0);
     assert_eq!(manager.log.due(0), []);
 }
 
