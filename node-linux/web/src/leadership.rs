@@ -5,6 +5,7 @@
 //! when the database reports that the fence has moved on.
 
 mod announce;
+pub(crate) mod mail;
 mod promotion;
 #[cfg(test)]
 pub(crate) mod testing;

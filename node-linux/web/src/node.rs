@@ -108,6 +108,7 @@ impl WebNode {
             client: node.client().clone(),
             raise,
             health: health.clone(),
+            // `symphony serve` has no node that could take over.
             mails: if front.is_some() { LeaderMails::Off } else { config.mail.leaders },
         };
         let config = config.clone();
@@ -172,6 +173,7 @@ impl WebNode {
         let own_url = format!("{scheme}://{}", config::reachable(listen::address(&listener)?));
         let scheme = front.as_ref().map_or(scheme, Listener::scheme);
         let url = promotion.url.clone();
+        let leader_mails = promotion.mails;
 
         // Promote this node whenever it wins an election.
         let stop = CancellationToken::new();
@@ -194,7 +196,7 @@ impl WebNode {
         let comparison = shared_database::watch(state.clone(), cluster.clone(), node.client().for_reading());
         let managers = Managers::new(&state.config.web.managers, node.client().clone(), proxy, state.clone());
         let faults = faults::watch(state.clone(), managers.clone(), cluster.clone());
-        let failovers = failovers::report(state.clone(), cluster.clone());
+        let failovers = failovers::report(state.clone(), cluster.clone(), leader_mails);
         let handover = handover::run(state.clone(), cluster.clone());
         let checks =
             stop.run_until_cancelled(Box::pin(async { tokio::join!(comparison, faults, failovers, handover) }));

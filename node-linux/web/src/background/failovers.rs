@@ -15,17 +15,18 @@ use symphony_pipeline::{
 use symphony_store::DatabaseError;
 
 use super::as_over_http;
-use crate::{WebState, leader::task::LeaderTask};
+use crate::{WebState, leader::task::LeaderTask, leadership::mail::LeaderMail};
 
 /// Time between two looks at the history.
 const EVERY: Duration = Duration::from_secs(1);
 /// Number of looks in each term. A leader that has handed over announces its reason only afterwards.
 const LOOKS_MAX: u32 = 10;
 
-/// Runs until dropped.
-pub(crate) async fn report(web: WebState, cluster: Cluster) {
-    // With `each`, the promotion adds the mail itself. `symphony serve` has no node that could take over.
-    if web.config.mail.leaders != LeaderMails::Failovers || web.is_standalone {
+/// Runs until dropped. `mails` is the setting that the promotion has.
+pub(crate) async fn report(web: WebState, cluster: Cluster, mails: LeaderMails) {
+    // A leader without a predecessor has had no failover.
+    let has_predecessor = true;
+    if LeaderMail::decide(mails, has_predecessor) != LeaderMail::AfterFailover {
         return;
     }
 

@@ -20,7 +20,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
-use super::{LeadershipHandle, announce::Announcer};
+use super::{LeadershipHandle, announce::Announcer, mail::LeaderMail};
 
 /// Longest request to the database.
 const FENCE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -60,12 +60,8 @@ impl DatabaseFence {
 #[async_trait]
 impl Fence for DatabaseFence {
     async fn promote(&self, leader: &Leader) -> Result<(), DatabaseError> {
-        let sends_mail = match self.mails {
-            LeaderMails::Each => true,
-            // The first leader of a new cluster shows the owner that mails arrive, before a fault needs them.
-            LeaderMails::Failovers => self.database.leader().await?.is_none(),
-            LeaderMails::Off => false,
-        };
+        let has_predecessor = self.database.leader().await?.is_some();
+        let sends_mail = LeaderMail::decide(self.mails, has_predecessor) == LeaderMail::WithPromotion;
         let reason = timeout(REASON_TIMEOUT, self.reason(leader.token.term)).await.ok().flatten();
         self.database.take_over(leader, sends_mail.then(|| wording::new_leader(leader, reason.as_deref()))).await
     }
