@@ -21,6 +21,7 @@ pub use self::{
     doubt::{Doubt, Reason},
     fingerprint::Fingerprint,
 };
+use crate::letter_code::LetterCode;
 
 /// An item of a site, with its configured fields.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -85,14 +86,16 @@ impl Item {
         let mut parts = lower_case.split(';').map(str::trim);
         let media_type = parts.next().unwrap_or_default();
         if let Some(version) = later_version(media_type) {
-            // The id of the problem about these dead letters is a hash of these words, so they keep the command's old name.
-            return Err(format!(
+            // The beginning is promised.
+            return Err(LetterCode::LaterFormat.with_sentence(&format!(
                 "later-format: the item has version {version}, but this program reads version 1; upgrade the manager, \
-                 then run `symphony dlq replay`"
-            ));
+                 then run `symphony dlq retry`"
+            )));
         }
         if media_type != Self::CONTENT_TYPE && media_type != "application/json" {
-            return Err(format!("the content type is {content_type}, not {} or application/json", Self::CONTENT_TYPE));
+            let sentence =
+                format!("the content type is {content_type}, not {} or application/json", Self::CONTENT_TYPE);
+            return Err(LetterCode::ContentType(content_type).with_sentence(&sentence));
         }
         // Bytes of another character set may be valid UTF-8 too, with another meaning.
         let charset = parts.filter_map(|part| part.split_once('=')).find(|(name, _)| name.trim() == "charset");
@@ -100,7 +103,9 @@ impl Item {
             && !matches!(charset, "utf-8" | "utf8")
             && !body.is_ascii()
         {
-            return Err(format!("the character set is {charset}, not UTF-8"));
+            return Err(
+                LetterCode::Charset(charset).with_sentence(&format!("the character set is {charset}, not UTF-8"))
+            );
         }
         // A parser may ignore a byte order mark (RFC 8259, section 8.1).
         Ok(body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body))

@@ -35,6 +35,8 @@ pub mod item;
 #[doc(hidden)]
 pub mod lease;
 #[doc(hidden)]
+pub mod letter_code;
+#[doc(hidden)]
 pub mod listing;
 #[doc(hidden)]
 pub mod notice;

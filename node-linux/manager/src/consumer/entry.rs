@@ -5,6 +5,7 @@ use serde_json::value::{RawValue, to_raw_value};
 use symphony_model::{
     change::reading::ItemReading,
     item::{Item, json::check_integers},
+    letter_code::LetterCode,
     run::RunMessage,
 };
 use symphony_protocols::{
@@ -60,14 +61,16 @@ impl Content {
     /// The reason for the dead letter.
     pub(super) fn parse(message: &Message) -> Result<Self, String> {
         if message.id.is_empty() {
-            return Err("the message has no id: set its property `message_id`".into());
+            return Err(LetterCode::NoId.with_sentence("the message has no id: set its property `message_id`"));
         }
         if message.id.len() > Message::PROPERTY_LEN_MAX {
-            return Err(format!("the id has {} bytes, more than {}", message.id.len(), Message::PROPERTY_LEN_MAX));
+            let sentence = format!("the id has {} bytes, more than {}", message.id.len(), Message::PROPERTY_LEN_MAX);
+            return Err(LetterCode::LongId.with_sentence(&sentence));
         }
         // Other programs can publish messages that ours would refuse.
         if message.body.len() > Message::BODY_LEN_MAX {
-            return Err(format!("the body has {} bytes, more than {}", message.body.len(), Message::BODY_LEN_MAX));
+            let sentence = format!("the body has {} bytes, more than {}", message.body.len(), Message::BODY_LEN_MAX);
+            return Err(LetterCode::LongBody.with_sentence(&sentence));
         }
 
         if is_about_run(message) {

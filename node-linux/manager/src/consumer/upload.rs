@@ -16,6 +16,7 @@ use symphony_client::WebClient;
 use symphony_model::{
     api::receipt::{Receipt, Receipts, is_in_seconds},
     change::reading::ItemReading,
+    letter_code::LetterCode,
     records::{Leader, Outcome},
     run::{RunBatch, RunMessage},
 };
@@ -380,7 +381,9 @@ fn rejection(entry: &Entry, receipt: Receipt) -> Option<String> {
     // the only way to tell either of them.
     let must_tell = entry.delivery.is_replay || is_in_seconds(entry.content.scraped_at_ms);
     match receipt.outcome {
-        Outcome::Conflict => Some("409: another item was stored under this message id".to_owned()),
+        Outcome::Conflict => {
+            Some(LetterCode::Conflict.with_sentence("409: another item was stored under this message id"))
+        }
         Outcome::Stored | Outcome::Duplicate => receipt.warning.filter(|_| receipt.outdated && must_tell),
     }
 }

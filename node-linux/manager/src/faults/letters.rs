@@ -1,6 +1,7 @@
 //! Sorts the dead letters by cause, so that one mistake of a publisher is one fault.
 
 use sha2::{Digest as _, Sha256};
+use symphony_model::letter_code::LetterCode;
 use symphony_notify::many;
 use symphony_pipeline::{
     faults::{Fault, FirstLetter, Subject},
@@ -64,8 +65,33 @@ fn by_cause(reasons: Vec<LetterReason>, now_ms: i64) -> Vec<Fault> {
     faults
 }
 
-/// Returns the same id for reasons that differ only in values: in words with a digit, and in texts in double quotes.
+/// Returns the id of the fault that a letter belongs to. Programs know a problem by its id, so that must never change.
 fn fault_id(reason: &str) -> String {
+    match LetterCode::parse(reason) {
+        Some((code, remark)) => id_from_words(&(released_words(code) + remark)),
+        None => id_from_words(reason),
+    }
+}
+
+/// Returns the words from which release 0.2.5 has derived the id of a code. Nobody reads them, so never reword them.
+fn released_words(code: LetterCode<'_>) -> String {
+    match code {
+        LetterCode::LaterFormat => "later-format: the item has version 2, but this program reads version 1; upgrade \
+                                    the manager, then run `symphony dlq replay`"
+            .to_owned(),
+        LetterCode::ContentType(name) => {
+            format!("the content type is {name}, not application/vnd.symphony.item+json or application/json")
+        }
+        LetterCode::Charset(name) => format!("the character set is {name}, not UTF-8"),
+        LetterCode::NoId => "the message has no id: set its property `message_id`".to_owned(),
+        LetterCode::LongId => "the id has 1 bytes, more than 1".to_owned(),
+        LetterCode::LongBody => "the body has 1 bytes, more than 1".to_owned(),
+        LetterCode::Conflict => "409: another item was stored under this message id".to_owned(),
+    }
+}
+
+/// Returns the same id for reasons that differ only in values: in words with a digit, and in texts in double quotes.
+fn id_from_words(reason: &str) -> String {
     let unescaped = reason.replace("\\\\", "").replace("\\\"", "");
     let unquoted = unescaped.split('"').step_by(2);
     let words = unquoted.flat_map(str::split_whitespace).filter(|word| !word.contains(char::is_numeric));
@@ -101,7 +127,6 @@ mod tests {
         assert_eq!(counts(reasons), [2, 2, 1, 1]);
     }
 
-    /// Programs know a problem by its id, so a reason cannot be reworded.
     #[test]
     fn the_problems_about_refused_items_keep_their_released_ids() {
         let id = |content_type, body: &str| fault_id(&Item::from_message(content_type, body.as_bytes()).unwrap_err());
@@ -109,6 +134,22 @@ mod tests {
         assert_eq!(id("text/plain", "{}"), "letters-a08a520743d7");
         assert_eq!(id("application/json; charset=iso-8859-1", "ä"), "letters-de72c10c402b");
         assert_eq!(id("application/json", "{}"), "letters-9de5ada81aa8");
+    }
+
+    #[test]
+    fn a_reworded_reason_shares_the_problem_of_the_letters_that_a_release_has_stored() {
+        let cut = "; only the first 16777216 of its 20000000 bytes are kept";
+        for (code, remark, released) in [
+            (LetterCode::NoId, "", "the message has no id: set its property `message_id`"),
+            (LetterCode::LongId, "", "the id has 300 bytes, more than 255"),
+            (LetterCode::LongBody, "", "the body has 300000 bytes, more than 262144"),
+            (LetterCode::LongBody, cut, "the body has 20000000 bytes, more than 262144"),
+            (LetterCode::Conflict, "", "409: another item was stored under this message id"),
+            (LetterCode::Charset("ascii"), "", "the character set is ascii, not UTF-8"),
+        ] {
+            let reworded = code.with_sentence("other words") + remark;
+            assert_eq!(counts([released.to_owned() + remark, reworded]), [2], "{code:?}");
+        }
     }
 
     #[test]
