@@ -6,7 +6,7 @@
 //! - `disk`: finds a disk with little free space.
 //! - `route_errors`: the faults of the ways by which notices leave.
 //! - `reporter`: sends the notices that are due. `delivery` brings them to each receiver.
-//! - `memory`: keeps the destinations and the reported faults through a restart, in the database and in `state_file`.
+//! - `memory`: keeps the destinations and the reported faults through a restart, in `state_file`.
 
 mod delivery;
 mod disk;
@@ -26,7 +26,7 @@ use symphony_client::WebClient;
 use symphony_config::Config;
 use symphony_pipeline::{
     ManagerError,
-    faults::{FAULTS_PATH, Fault, FaultList, FaultLog},
+    faults::{FAULTS_PATH, Fault, FaultList, FaultLog, SharedLog},
 };
 use symphony_protocols::{
     http::{Bearer, ClientError, Health},
@@ -37,15 +37,12 @@ use symphony_service::{Routes, openapi::Operation};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use self::{delivery::Delivery, disk::DiskWatch, memory::Memory, observer::Observer, reporter::Reporter};
+use self::{delivery::Delivery, disk::DiskWatch, memory::Memory, observer::Observer, reporter::Reporting};
 pub(crate) use self::{
     observer::Sources,
     route_errors::{Route, RouteErrors},
 };
 use crate::{destinations::Destinations, role::Tasks};
-
-/// The log that the tasks share.
-type SharedLog = watch::Sender<FaultLog>;
 
 /// What the watch needs. None of it depends on the database.
 pub(crate) struct FaultSettings<'a> {
@@ -106,8 +103,8 @@ impl FaultWatch {
 
         let memory = Memory::new(watch.clone(), state_file);
         let delivery = Delivery::new(watch.clone(), tls.clone());
-        let reporter = Reporter::new(watch.log.clone(), memory, delivery, config, client);
-        tasks.spawn(reporter.run(stop.clone()).map(Ok));
+        let reporting = Reporting::new(watch.clone(), memory, delivery, config, client);
+        tasks.spawn(reporting.run(stop.clone()).map(Ok));
         Ok(watch)
     }
 

@@ -9,6 +9,7 @@
 //! - `findings`, `members`, `failovers`, `replicas`, `rollback`: say which faults are there.
 //! - `subject`: what can fail, and how long each kind of fault may last without a notice.
 //! - `log`: decides when a fault has lasted, when it has ended, and which notice is due. `repeats` counts short failures.
+//! - `reporter`, `web_watch`: the cycles of a manager and of a web node, which send and remember the notices.
 //! - `claims`: lets one of several managers send each notice. `wording` has its text.
 
 mod claims;
@@ -18,10 +19,12 @@ mod log;
 mod members;
 mod repeats;
 pub mod replicas;
+mod reporter;
 mod rollback;
 #[cfg(test)]
 mod stories;
 mod subject;
+mod web_watch;
 pub mod wording;
 
 use std::time::Duration;
@@ -36,7 +39,9 @@ pub use self::{
     findings::Findings,
     log::{Event, FaultLog, MailedFault, News},
     members::ClusterHealth,
+    reporter::{Outlet, Reporter, ReporterIo, SharedLog},
     subject::Subject,
+    web_watch::{WebIo, WebWatch},
 };
 use crate::stages::DATABASE_ADVICE;
 
@@ -101,7 +106,7 @@ pub struct FaultList {
 }
 
 /// Body of `POST /v1/fault-mails`: the news that a manager is about to mail, or has mailed.
-#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct MailClaim {
     /// A random name of this run of the manager.
     pub manager: String,

@@ -11,7 +11,7 @@ use symphony_model::{
     records::MailText,
 };
 use symphony_notify::webhook::{WebhookClient, WebhookError};
-use symphony_pipeline::faults::wording;
+use symphony_pipeline::faults::{Outlet, wording};
 use symphony_protocols::{
     backoff::Backoff,
     smtp::{MailError, OutgoingMail},
@@ -97,13 +97,15 @@ impl Delivery {
         self.report_errors();
     }
 
-    pub(super) fn has_receivers(&self) -> bool {
-        !self.lanes.is_empty()
-    }
-
-    /// Returns whether no receiver may be tried now.
-    pub(super) fn is_paused(&self) -> bool {
-        self.lanes.iter().all(Lane::is_paused)
+    /// Returns whether a receiver may be tried now.
+    pub(super) fn outlet(&self) -> Outlet {
+        if self.lanes.is_empty() {
+            Outlet::Missing
+        } else if self.lanes.iter().all(Lane::is_paused) {
+            Outlet::Paused
+        } else {
+            Outlet::Open
+        }
     }
 
     /// Sends the waiting notices, and then the `new` one. Returns whether any receiver has got that.

@@ -1,52 +1,58 @@
-//! Sends the notices that the log has due, unless another manager does.
+//! Runs the [`Reporter`] of this manager, with its receivers, the web nodes, the database and the state file.
 
 use symphony_client::WebClient;
 use symphony_config::Config;
+use symphony_model::alert::Notice;
 use symphony_pipeline::{
     access::random_secret,
-    faults::{CLAIMS_PATH, FaultLog, MailClaim, MailGrant, News, wording},
-    stages::SOURCE_TIMEOUT,
+    faults::{CLAIMS_PATH, MailClaim, MailGrant, MailedFault, Outlet, Reporter, ReporterIo},
+    stages::{SOURCE_TIMEOUT, within},
 };
 use symphony_protocols::unix_time::now_ms;
 use tokio_util::sync::CancellationToken;
 
-use super::{SharedLog, delivery::Delivery, memory::Memory};
+use super::{FaultWatch, delivery::Delivery, memory::Memory};
 use crate::mails;
 
-pub(super) struct Reporter {
-    log: SharedLog,
+/// The name under which the database keeps the faults that were reported.
+const PREFERENCE: &str = "mailed_faults";
+
+/// The task that sends the notices.
+pub(super) struct Reporting {
+    watch: FaultWatch,
     memory: Memory,
     delivery: Delivery,
-    /// Tells this run of the manager from others.
-    name: String,
     /// Base URLs of the web nodes, in the same order on every manager.
     web: Vec<String>,
     client: WebClient,
     public_url: Option<String>,
 }
 
-impl Reporter {
-    pub(super) fn new(log: SharedLog, memory: Memory, delivery: Delivery, config: &Config, client: WebClient) -> Self {
+impl Reporting {
+    pub(super) fn new(
+        watch: FaultWatch,
+        memory: Memory,
+        delivery: Delivery,
+        config: &Config,
+        client: WebClient,
+    ) -> Self {
         let mut web = config.manager.web.clone();
         web.sort();
-        let name = random_secret().unwrap_or_else(|_| now_ms().to_string());
-        Self { log, memory, delivery, name, web, client, public_url: config.web.public_url.clone() }
+        Self { watch, memory, delivery, web, client, public_url: config.web.public_url.clone() }
     }
 
     /// Acts on each observation, until `shutdown`.
     pub(super) async fn run(mut self, shutdown: CancellationToken) {
-        let mut observations = self.log.subscribe();
-        let mut settings = self.memory.changes();
-        self.memory.read_file().await;
+        let mut observations = self.watch.log.subscribe();
+        let mut settings = self.watch.destinations.stored.subscribe();
+        let mut reporter = self.restore().await;
         loop {
-            self.memory.read_database().await;
             self.delivery.set_destinations(self.memory.destinations());
-
             tokio::select! {
-                () = Box::pin(self.send_due()) => {}
+                () = Box::pin(reporter.run_cycle(&mut self)) => {}
                 () = mails::drained(&shutdown) => return,
             }
-            self.memory.save().await;
+            self.memory.save(reporter.unsaved()).await;
 
             // New settings are saved at once, because the machine may fail before the next observation.
             tokio::select! {
@@ -57,50 +63,46 @@ impl Reporter {
         }
     }
 
-    async fn send_due(&mut self) {
-        if !self.delivery.has_receivers() {
-            self.edit_log(FaultLog::forget_ended);
-        }
-        // A manager that cannot send must leave the claim to another one.
-        if self.delivery.is_paused() {
-            return;
-        }
+    /// Takes over what the state file has from the manager's previous run.
+    async fn restore(&mut self) -> Reporter {
+        let state = self.memory.read_file().await;
+        let name = random_secret().unwrap_or_else(|_| now_ms().to_string());
+        Reporter::new(self.watch.log.clone(), name, self.public_url.clone(), state.unsaved_faults)
+    }
+}
 
-        let mut news = self.log.borrow().due(now_ms());
-        let grant = self.claim(&news, false).await;
-        self.edit_log(|log| log.hold_back(&mut news, &grant, now_ms()));
-
-        let own: Vec<_> = news.iter().filter(|news| !grant.sent.contains(&news.fault.id)).cloned().collect();
-        let notice = wording::notice(&own, self.public_url.as_deref());
-        let has_left = self.delivery.send(notice.as_ref()).await;
-        if news.is_empty() || (notice.is_some() && !has_left) {
-            return;
-        }
-
-        self.edit_log(|log| log.note_mail(&news, now_ms()));
-        self.memory.note_change();
-        self.claim(&own, true).await;
+impl ReporterIo for Reporting {
+    fn now_ms(&self) -> i64 {
+        now_ms()
     }
 
-    /// Returns which of the news other managers send. If no web node can tell, two notices are better than none.
-    async fn claim(&self, news: &[News], is_sent: bool) -> MailGrant {
-        if news.is_empty() {
-            return MailGrant::default();
-        }
-        let claim = MailClaim::new(&self.name, news, is_sent);
+    async fn read_mailed(&mut self) -> Option<Vec<MailedFault>> {
+        let sources = self.watch.sources()?;
+        let mailed = within(SOURCE_TIMEOUT, sources.pipeline.database.preference(PREFERENCE)).await.ok()?;
+        Some(mailed.unwrap_or_default())
+    }
+
+    async fn store_mailed(&mut self, mailed: &[MailedFault]) -> bool {
+        let Some(sources) = self.watch.sources() else { return false };
+        let Some(leader) = sources.pipeline.known_leader.current() else { return false };
+        let saved = sources.pipeline.database.set_preference(&leader.token, PREFERENCE, &mailed);
+        within(SOURCE_TIMEOUT, saved).await.is_ok()
+    }
+
+    async fn claim(&mut self, claim: &MailClaim) -> Option<MailGrant> {
         for url in &self.web {
-            if let Ok(grant) = self.client.post_json(url, CLAIMS_PATH, &claim, SOURCE_TIMEOUT).await {
-                return grant;
+            if let Ok(grant) = self.client.post_json(url, CLAIMS_PATH, claim, SOURCE_TIMEOUT).await {
+                return Some(grant);
             }
         }
-        MailGrant::default()
+        None
     }
 
-    /// Changes the log without a signal, because this task would wake itself.
-    fn edit_log(&self, edit: impl FnOnce(&mut FaultLog)) {
-        self.log.send_if_modified(|log| {
-            edit(log);
-            false
-        });
+    fn outlet(&self) -> Outlet {
+        self.delivery.outlet()
+    }
+
+    async fn send(&mut self, new: Option<&Notice>) -> bool {
+        self.delivery.send(new).await
     }
 }

@@ -2,14 +2,18 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use futures_util::FutureExt as _;
 use serde_json::{Value, json};
-use symphony_model::pipeline::{Stage, StageName};
+use symphony_model::{
+    alert::Notice,
+    pipeline::{Stage, StageName},
+};
 use tokio::time::Instant;
 
 use crate::faults::{
-    Fault, FaultLog, Findings, LeaderHistory, MailClaim, MailClaims, MailedFault, Observation, Subject,
+    Fault, FaultLog, Findings, LeaderHistory, MailClaim, MailClaims, MailGrant, MailedFault, Observation, Outlet,
+    Reporter, ReporterIo, SharedLog, Subject, WebIo, WebWatch,
     replicas::{Replica, ReplicaRole, Roster},
-    wording,
 };
 
 const FAULT_AFTER: Duration = Duration::from_secs(90);
@@ -70,16 +74,25 @@ struct Database {
 }
 
 struct Manager {
-    name: String,
-    log: FaultLog,
+    log: SharedLog,
+    /// None while it runs a cycle.
+    reporter: Option<Reporter>,
     has_opened_database: bool,
-    is_unsaved: bool,
 }
 
 struct Web {
-    log: FaultLog,
+    /// None while it runs a cycle.
+    watch: Option<WebWatch>,
+    /// The faults on its pages.
+    shown: Vec<Fault>,
     /// Only the leader has one, from its promotion on.
     roster: Option<Roster>,
+}
+
+/// The cluster as one manager or web node reaches it.
+struct Seen<'a> {
+    cluster: &'a mut Cluster,
+    index: usize,
 }
 
 impl Cluster {
@@ -148,7 +161,7 @@ impl Cluster {
     /// Returns the titles of the problems that a web node shows, or else a manager.
     pub(super) fn front_page(&self) -> Vec<String> {
         let web = self.leader.and_then(|index| self.webs[index].as_ref());
-        let faults = self.reported().into_iter().chain(web.iter().flat_map(|web| web.log.shown()));
+        let faults = self.reported().into_iter().chain(web.iter().flat_map(|web| web.shown.clone()));
         let mut titles: Vec<_> = faults.map(|fault| fault.title).collect();
         titles.sort();
         titles.dedup();
@@ -187,11 +200,10 @@ impl Cluster {
             if !self.has_memory(Part::Manager(index)) {
                 self.managers[index] = None;
             } else if self.is_up(Part::Manager(index)) && self.managers[index].is_none() {
-                let mut log = FaultLog::new(FAULT_AFTER);
-                log.restore(self.state_file.clone());
+                let log = SharedLog::new(FaultLog::new(FAULT_AFTER));
                 let name = format!("{index} since {}", self.now_s);
-                let is_unsaved = !self.state_file.is_empty();
-                self.managers[index] = Some(Manager { name, log, has_opened_database: false, is_unsaved });
+                let reporter = Some(Reporter::new(log.clone(), name, None, self.state_file.clone()));
+                self.managers[index] = Some(Manager { log, reporter, has_opened_database: false });
             }
         }
         for index in 0..self.webs.len() {
@@ -199,7 +211,7 @@ impl Cluster {
                 self.webs[index] = None;
                 self.claims[index] = MailClaims::default();
             } else if self.is_up(Part::Web(index)) && self.is_up(Part::Database) && self.webs[index].is_none() {
-                let web = Web { log: FaultLog::new(FAULT_AFTER), roster: None };
+                let web = Web { watch: Some(WebWatch::new(FAULT_AFTER)), shown: Vec::new(), roster: None };
                 self.webs[index] = Some(web);
             }
         }
@@ -293,90 +305,48 @@ impl Cluster {
         }
         let now_ms = self.now_ms();
         let has_database = self.is_up(Part::Database);
-        let reported = self.reported();
-        let mut manager = self.managers[index].take().unwrap();
-        if has_database && !std::mem::replace(&mut manager.has_opened_database, true) {
-            manager.log.restore(self.database.of_managers.clone());
-        }
-
-        let observation = match manager.has_opened_database {
+        self.manager(index).has_opened_database |= has_database;
+        let observation = match self.manager(index).has_opened_database {
             true => self.findings().judge(&[], now_ms),
             false => Observation::without_database(&format!("no answer at {}", self.now_s), now_ms),
         };
-        manager.log.update(observation, STEP, now_ms);
-        if has_database && !manager.is_unsaved && !manager.log.due(now_ms).is_empty() {
-            manager.log.adopt(self.database.of_managers.clone());
-        }
+        self.manager(index).log.send_modify(|log| log.update(observation, STEP, now_ms));
 
-        let claims =
-            (0..self.claims.len()).find(|index| self.is_up(Part::Web(*index))).map(|index| self.claims[index].clone());
-        let now = self.now();
-        let claim = |news: &[_], is_sent| {
-            let claim = MailClaim::new(&manager.name, news, is_sent);
-            claims.as_ref().map(|claims| claims.grant(claim, &reported, now)).unwrap_or_default()
-        };
-        let mut news = manager.log.due(now_ms);
-        let grant = claim(&news, false);
-        manager.log.hold_back(&mut news, &grant, now_ms);
-        let own: Vec<_> = news.iter().filter(|news| !grant.sent.contains(&news.fault.id)).cloned().collect();
-        self.inbox.extend(wording::notice(&own, None).map(|notice| Mail { body: notice.text.body }));
-        manager.log.note_mail(&news, now_ms);
-        claim(&own, true);
-
-        manager.is_unsaved |= !news.is_empty();
-        if manager.is_unsaved && has_database {
-            self.database.of_managers = manager.log.mailed();
-            self.state_file.clear();
-            manager.is_unsaved = false;
-        } else if manager.is_unsaved {
-            self.state_file = manager.log.mailed();
+        let mut reporter = self.manager(index).reporter.take().unwrap();
+        let unsaved_before = reporter.unsaved();
+        reporter.run_cycle(&mut Seen { cluster: self, index }).now_or_never().unwrap();
+        if reporter.unsaved() != unsaved_before {
+            self.state_file = reporter.unsaved();
         }
-        self.managers[index] = Some(manager);
+        self.manager(index).reporter = Some(reporter);
+    }
+
+    fn manager(&mut self, index: usize) -> &mut Manager {
+        self.managers[index].as_mut().unwrap()
     }
 
     /// Returns the faults that the managers show.
     fn reported(&self) -> Vec<Fault> {
         let running = self.managers.iter().enumerate().filter(|(index, _)| self.is_up(Part::Manager(*index)));
-        running.filter_map(|(_, manager)| manager.as_ref()).flat_map(|manager| manager.log.shown()).collect()
+        running.filter_map(|(_, manager)| manager.as_ref()).flat_map(|manager| manager.log.borrow().shown()).collect()
     }
 
     fn run_web(&mut self, index: usize) {
         if !self.running_webs().contains(&index) {
             return;
         }
-        let now = self.now();
-        let now_ms = self.now_ms();
-        let leads = self.leader == Some(index);
-        let can_write = leads && self.is_up(Part::Database);
-        let mut web = self.webs[index].take().unwrap();
+        let mut watch = self.web(index).watch.take().unwrap();
+        watch.run_cycle(&mut Seen { cluster: self, index }, STEP).now_or_never().unwrap();
+        self.web(index).watch = Some(watch);
+    }
 
-        let mut seen = Observation::default();
-        if !(0..self.managers.len()).any(|index| self.is_up(Part::Manager(index))) {
-            let cause = format!("no answer at {}", self.now_s);
-            seen.faults.push(Fault::new("manager", Subject::Manager, "Manager", &cause, "Start it.", now_ms));
-        }
-        if can_write {
-            if web.roster.is_none() {
-                web.log.restore(self.database.of_leaders.clone());
-            }
-            let roster = web.roster.get_or_insert_with(|| Roster::new(now));
-            roster.update(&mut self.database.replicas, now);
-            roster.observe(&self.database.replicas, &mut seen, now, now_ms);
-        } else if leads {
-            seen.unknown.extend([Subject::ManagerReplica, Subject::ScraperReplica]);
-        }
-        seen.explain_replicas(&self.reported());
-        web.log.update(seen, STEP, now_ms);
+    fn web(&mut self, index: usize) -> &mut Web {
+        self.webs[index].as_mut().unwrap()
+    }
 
-        if can_write {
-            let news = web.log.due(now_ms);
-            self.database.outbox.extend(wording::notice(&news, None).map(|notice| Mail { body: notice.text.body }));
-            web.log.note_mail(&news, now_ms);
-            self.database.of_leaders = web.log.mailed();
-        } else if !leads {
-            web.log.forget_ended();
-        }
-        self.webs[index] = Some(web);
+    /// Returns the database, if it answers.
+    fn database(&mut self) -> Option<&mut Database> {
+        self.is_up(Part::Database).then_some(&mut self.database)
     }
 
     fn now(&self) -> Instant {
@@ -385,5 +355,91 @@ impl Cluster {
 
     fn now_ms(&self) -> i64 {
         self.now_s.cast_signed() * 1000
+    }
+}
+
+impl ReporterIo for Seen<'_> {
+    fn now_ms(&self) -> i64 {
+        self.cluster.now_ms()
+    }
+
+    async fn read_mailed(&mut self) -> Option<Vec<MailedFault>> {
+        Some(self.cluster.database()?.of_managers.clone())
+    }
+
+    async fn store_mailed(&mut self, mailed: &[MailedFault]) -> bool {
+        self.cluster.database().map(|database| database.of_managers = mailed.to_vec()).is_some()
+    }
+
+    async fn claim(&mut self, claim: &MailClaim) -> Option<MailGrant> {
+        let cluster = &self.cluster;
+        let web = (0..cluster.claims.len()).find(|index| cluster.is_up(Part::Web(*index)))?;
+        Some(cluster.claims[web].grant(claim.clone(), &cluster.reported(), cluster.now()))
+    }
+
+    fn outlet(&self) -> Outlet {
+        Outlet::Open
+    }
+
+    async fn send(&mut self, new: Option<&Notice>) -> bool {
+        self.cluster.inbox.extend(new.map(|notice| Mail { body: notice.text.body.clone() }));
+        true
+    }
+}
+
+impl WebIo for Seen<'_> {
+    fn now_ms(&self) -> i64 {
+        self.cluster.now_ms()
+    }
+
+    fn leading_term(&self) -> Option<u64> {
+        (self.cluster.leader == Some(self.index)).then_some(self.cluster.history.len() as u64)
+    }
+
+    async fn ask_managers(&mut self, own: &mut Observation) -> Option<Vec<Fault>> {
+        let cluster = &self.cluster;
+        if (0..cluster.managers.len()).any(|index| cluster.is_up(Part::Manager(index))) {
+            return Some(cluster.reported());
+        }
+        let cause = format!("no answer at {}", cluster.now_s);
+        own.faults.push(Fault::new("manager", Subject::Manager, "Manager", &cause, "Start it.", cluster.now_ms()));
+        None
+    }
+
+    async fn observe_replicas(&mut self, own: &mut Observation) -> bool {
+        let now = self.cluster.now();
+        let now_ms = self.cluster.now_ms();
+        if !self.cluster.is_up(Part::Database) {
+            return false;
+        }
+        let Cluster { webs, database, .. } = &mut *self.cluster;
+        let roster = webs[self.index].as_mut().unwrap().roster.get_or_insert_with(|| Roster::new(now));
+        roster.update(&mut database.replicas, now);
+        roster.observe(&database.replicas, own, now, now_ms);
+        true
+    }
+
+    async fn cluster_faults(&mut self) -> Vec<Fault> {
+        Vec::new()
+    }
+
+    fn show(&mut self, faults: Vec<Fault>) {
+        self.cluster.web(self.index).shown = faults;
+    }
+
+    async fn read_mailed(&mut self) -> Option<Vec<MailedFault>> {
+        Some(self.cluster.database()?.of_leaders.clone())
+    }
+
+    async fn store_mailed(&mut self, mailed: &[MailedFault]) -> bool {
+        self.cluster.database().map(|database| database.of_leaders = mailed.to_vec()).is_some()
+    }
+
+    async fn enqueue(&mut self, notice: &Notice) -> bool {
+        self.cluster.database().map(|database| database.outbox.push(Mail { body: notice.text.body.clone() })).is_some()
+    }
+
+    fn pages(&self) -> String {
+        String::new()
     }
 }
