@@ -16,6 +16,9 @@ pub(crate) struct Dialect {
     /// Waits for the writes in progress, and keeps later ones waiting until the transaction ends. None if every
     /// transaction does.
     pub(crate) stop_writes: Option<&'static str>,
+    /// Returns the `name` of each table in the list `$1` that is locked against writes, and the `process` with the lock.
+    /// None if a lock always covers the whole database.
+    pub(crate) locked_tables: Option<&'static str>,
     /// Returns the number by which the server knows this connection, if other connections can be ended.
     pub(crate) own_number: Option<&'static str>,
     /// Lets the commit wait for neither the disk nor a standby. None if a single transaction cannot choose that.
@@ -91,6 +94,14 @@ static POSTGRES: Dialect = Dialect {
     // FOR SHARE overtakes those who wait for the row, so overlapping writes could hold it for ever. Advisory locks are
     // granted in order.
     stop_writes: Some("SELECT 1 FROM pg_advisory_xact_lock('fence'::regclass::oid::int, 0)"),
+    locked_tables: Some(
+        "SELECT relname::text AS name, pid::bigint AS process
+        FROM pg_locks JOIN pg_class ON pg_class.oid = relation JOIN pg_namespace ON pg_namespace.oid = relnamespace
+        WHERE database = (SELECT oid FROM pg_database WHERE datname = current_database())
+        AND nspname = current_schema() AND relname = ANY (string_to_array($1, ',')) AND granted
+        AND mode IN ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock')
+        ORDER BY relname",
+    ),
     own_number: Some("SELECT pg_backend_pid()::bigint"),
     skip_sync: Some("SET LOCAL synchronous_commit = off"),
     commit: "COMMIT",
@@ -151,6 +162,7 @@ static SQLITE: Dialect = Dialect {
         SELECT term, holder FROM fence WHERE resource = 'leader' AND term = $1 AND holder = $2
         RETURNING CAST(unixepoch('subsec') * 1000 AS INTEGER)",
     stop_writes: None,
+    locked_tables: None,
     own_number: None,
     skip_sync: None,
     commit: "DELETE FROM token; COMMIT",

@@ -71,6 +71,7 @@ mod fence {
     mod eviction;
     pub(crate) mod promotion;
     mod pulse;
+    mod trial;
 }
 
 /// The history of items.

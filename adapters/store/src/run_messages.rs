@@ -64,7 +64,6 @@ impl Store {
         let mut write = self.write(token).await?;
         let effects = Box::pin(store(&mut write, reports, rules)).await?;
         write.commit().await?;
-        self.database.note_new_data();
         Ok(effects.gone)
     }
 
@@ -93,7 +92,7 @@ impl Store {
         if !may_rest {
             self.end_rest();
         }
-        stored.map(|_| self.database.note_new_data())
+        stored.map(drop)
     }
 }
 

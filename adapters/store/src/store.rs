@@ -117,17 +117,6 @@ impl Store {
         self.database.storage_failure()
     }
 
-    /// Returns why the disk has refused a write, unless an item, a file or a run was stored since.
-    #[must_use]
-    pub fn unresolved_storage_failure(&self) -> Option<String> {
-        self.database.unresolved_storage_failure()
-    }
-
-    /// See [`Database::storage_change`].
-    pub async fn storage_change(&self, known: Option<&str>) -> Option<String> {
-        self.database.storage_change(known).await
-    }
-
     /// See [`Database::damage`].
     #[must_use]
     pub fn damage(&self) -> Option<String> {

@@ -3,8 +3,8 @@
 use std::{sync::Arc, time::Duration};
 
 use symphony_config::Secret;
-use symphony_model::pipeline::{Stage, StageName, StageState};
 use symphony_notify::webhook::{WebhookClient, WebhookError};
+use symphony_pipeline::storing::blocks_storing;
 use symphony_protocols::tls::Tls;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
@@ -12,7 +12,6 @@ use tokio_util::sync::CancellationToken;
 use crate::{
     api::pipeline::PipelineSources,
     faults::{Route, RouteErrors},
-    write_check::WriteCheck,
 };
 
 /// Longest wait after a cycle without a successful request, so that a failover does not cost a whole interval.
@@ -23,7 +22,6 @@ pub(crate) struct Monitor {
     pub(crate) every: Duration,
     pub(crate) tls: Tls,
     pub(crate) pipeline: Arc<PipelineSources>,
-    pub(crate) check: WriteCheck,
     pub(crate) errors: RouteErrors,
 }
 
@@ -46,16 +44,10 @@ impl Monitor {
     }
 
     async fn can_store(&self) -> bool {
-        stages_store(&self.pipeline.diagnose().await) && self.check.passes().await
+        !self.pipeline.diagnose().await.stages.iter().any(blocks_storing)
     }
 
     async fn request(&self) -> Result<(), WebhookError> {
         WebhookClient::new(&self.tls)?.call_monitor(self.url.expose()).await
     }
-}
-
-/// Returns whether the stages from the queue to the database work. Other faults stop no message, and get a notice.
-fn stages_store(stages: &[Stage]) -> bool {
-    let is_needed = |stage: &&Stage| matches!(stage.name, StageName::Queue | StageName::Leader | StageName::Database);
-    stages.iter().filter(is_needed).all(|stage| stage.state == StageState::Working)
 }

@@ -6,7 +6,9 @@ use axum::{Json, Router};
 use futures_util::FutureExt as _;
 use symphony_client::WebClient;
 use symphony_config::{Config, Ftp};
-use symphony_pipeline::{ManagerError, access, changes, faults::Subject, items, leader_api::LeaderApi};
+use symphony_pipeline::{
+    ManagerError, access, changes, faults::Subject, items, leader_api::LeaderApi, storing::StoreCheck,
+};
 use symphony_protocols::{
     broker::Broker,
     http::{Bearer, Health, Listener, Proxy, operations, require_token, require_token_to_change, serve},
@@ -143,7 +145,7 @@ impl ManagerRole {
         startup.start_outbox(tasks, new_mail);
         startup.start_maintenance(tasks);
         startup.start_check_ins(tasks, listener.local_addr()?.port(), shutdown);
-        startup.start_monitor(tasks, Arc::clone(&report), check.clone());
+        startup.start_monitor(tasks, Arc::clone(&report));
         faults.attach(Sources { pipeline: Arc::clone(&report), unwatched: startup.unwatched_subjects() });
 
         let router = startup.router(report, check, &listener)?;
@@ -241,7 +243,8 @@ impl Startup {
             health: health.clone(),
             items: consumer.backlog.clone(),
             files: None,
-            cluster: watch::Sender::default(),
+            leader_client: self.client.clone().private_if(config.api.private).for_reading(),
+            store_check: StoreCheck::default(),
             fault_mail_error: self.faults.mail_error.subscribe(),
         };
 
@@ -324,11 +327,11 @@ impl Startup {
     }
 
     /// Starts requesting `monitor.url`, if that is set.
-    fn start_monitor(&self, tasks: &mut Tasks, pipeline: Arc<PipelineSources>, check: WriteCheck) {
+    fn start_monitor(&self, tasks: &mut Tasks, pipeline: Arc<PipelineSources>) {
         let ManagerRole { config, tls, .. } = &self.role;
         let Some(url) = config.monitor.url.clone() else { return };
         let errors = self.faults.route_errors.clone();
-        let monitor = Monitor { url, every: config.monitor.every, tls: tls.clone(), pipeline, check, errors };
+        let monitor = Monitor { url, every: config.monitor.every, tls: tls.clone(), pipeline, errors };
         tasks.spawn(monitor.run(self.stop.clone()).map(Ok));
     }
 

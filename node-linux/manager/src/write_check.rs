@@ -41,9 +41,8 @@ impl WriteCheck {
             && self.known_leader.ask(leader, self.client.readiness(&leader.url)).await.is_ok()
     }
 
-    /// Returns whether the database's disk has lately refused a write of the leader. On a full disk, small items still fit
-    /// into the pages that exist, so their success says nothing against the others.
-    pub(crate) async fn lacks_storage(&self, leader: &Leader) -> bool {
+    /// Returns whether the leader knows that any message would fail now, as on a full disk or beside a locked table.
+    pub(crate) async fn fails_for_all(&self, leader: &Leader) -> bool {
         let health = self.known_leader.ask(leader, self.client.health(&leader.url)).await;
         health.is_ok_and(|health| health.error_of(STORAGE).is_some())
     }

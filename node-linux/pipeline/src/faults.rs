@@ -6,7 +6,7 @@
 //! Web nodes fetch its faults for their pages. The faults of managers and replicas are the leader's to find, and their
 //! notices wait in the outbox.
 //!
-//! - `findings`, `members`, `failovers`, `replicas`, `rollback`: say which faults are there.
+//! - `findings`, `writes`, `members`, `failovers`, `replicas`, `rollback`: say which faults are there.
 //! - `subject`: what can fail, and how long each kind of fault may last without a notice.
 //! - `log`: decides when a fault has lasted, when it has ended, and which notice is due. `repeats` counts short failures.
 //! - `reporter`, `web_watch`: the cycles of a manager and of a web node, which send and remember the notices.
@@ -26,6 +26,7 @@ mod stories;
 mod subject;
 mod web_watch;
 pub mod wording;
+mod writes;
 
 use std::time::Duration;
 
@@ -42,6 +43,7 @@ pub use self::{
     reporter::{Outlet, Reporter, ReporterIo, SharedLog},
     subject::Subject,
     web_watch::{WebIo, WebWatch},
+    writes::{WriteFailure, WriteHealth, WriteKind},
 };
 use crate::stages::DATABASE_ADVICE;
 
@@ -52,10 +54,10 @@ pub const CLAIMS_PATH: &str = "/v1/fault-mails";
 
 /// The dependency of a web node or manager that is down while the database cannot be used.
 pub const DATABASE: &str = "database";
-/// The side task of a web node that is down while the database's disk refuses writes.
+/// The side task of a leader that is down while any message would fail. Managers then blame no message.
 pub const STORAGE: &str = "database_storage";
-/// The side task of a leader that is down after [`STORAGE`], until new data is stored. Managers report it, but excuse no
-/// failure with it: a bad message would otherwise block the writes that end it.
+/// The side task of a leader that is down after a failed write, until such a write succeeds. Managers report it, but excuse
+/// no failure with it: a bad message would otherwise block the writes that end it.
 pub const STORAGE_RECOVERY: &str = "database_storage_recovery";
 /// The side task of a web node that is down while it and its leader use different databases.
 pub const SHARED_DATABASE: &str = "shared_database";

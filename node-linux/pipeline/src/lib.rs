@@ -4,7 +4,7 @@
 //! - `leader_api`, `previews`: the requests that one role passes on to the other.
 //! - `access`: logins, tokens and the gate in front of all routes.
 //! - `preferences`: the values that the Settings page stores.
-//! - `stages`: the report on the pipeline. `faults`: the lasting faults of members, servers, certificates and messages.
+//! - `stages`, `storing`: the report on the pipeline. `faults`: the lasting faults of members, servers, certificates and messages.
 //! - `database`: the wait for the database at the start.
 //! - `wording`: the texts of mails about leaders and files.
 //! - `ftp`: the role `ftp`.
@@ -31,6 +31,7 @@ pub mod previews;
 pub mod problem;
 pub mod prose;
 pub mod stages;
+pub mod storing;
 pub mod wording;
 
 pub use self::{

@@ -11,6 +11,7 @@
 //! - `state`: the handles that all handlers and tasks share.
 //! - `schedule`: which scraper runs which site. `runs`: stores their results. `alerting`: the links in alerts.
 //! - `definitions`: this node's copy of the sites, feeds and rules. `replicas`: the managers and scrapers that report.
+//! - `writes`: watches whether the leader's writes succeed.
 //! - `leadership`: raises the fence after a won election, and says whether this node may write.
 //! - `stored_file`, `ticks`, `error`, `metric_help`: helpers.
 //!
@@ -36,6 +37,7 @@ mod stored_file;
 mod ticks;
 mod ui;
 mod watchlist;
+mod writes;
 
 pub use self::{
     api::leader_api,

@@ -56,7 +56,7 @@ impl Managers {
             match self.first_report().await {
                 Ok((_, report)) if self.urls.len() > 1 => mark_faults(report, &self.web.faults.borrow()),
                 Ok((_, report)) => report,
-                Err(reason) => self.own_report(reason).await,
+                Err(reason) => mark_faults(self.own_report(reason).await, &self.web.faults.borrow()),
             }
         };
         self.latest.get(read).await
@@ -120,7 +120,7 @@ async fn forward(State(managers): State<Managers>, head: Parts, body: Bytes) -> 
     Err(Problem::unavailable(format!("this needs a manager, but {reason}"), MANAGER_TIMEOUT))
 }
 
-/// Marks the stages that work for the manager of the report, but have a lasting fault at another manager.
+/// Marks the stages that work for the author of the report, but have a lasting fault that another process sees.
 fn mark_faults(report: PipelineReport, faults: &[Fault]) -> PipelineReport {
     let mark = |stage: Stage| match faults.iter().find(|fault| fault.id == stage.name.as_str()) {
         Some(fault) if stage.state == StageState::Working => stage.failed(&fault.cause, &fault.remedy),

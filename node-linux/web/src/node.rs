@@ -191,7 +191,7 @@ impl WebNode {
         // Collect the routes that need the running election or a manager.
         let health = state.health.clone();
         let (cluster, routes) =
-            node.operate(move || leadership.current().promoted.is_some() && database_health::is_up(&health));
+            node.operate(move || leadership.current().promoted.is_some() && database_health::stores(&health));
         own_cluster.send_replace(Some(cluster.clone()));
         let comparison = shared_database::watch(state.clone(), cluster.clone(), node.client().for_reading());
         let managers = Managers::new(&state.config.web.managers, node.client().clone(), proxy, state.clone());

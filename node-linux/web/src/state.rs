@@ -31,6 +31,7 @@ use crate::{
     replicas::Replicas,
     schedule::Scheduler,
     watchlist::view_cache::ViewCache,
+    writes::Writes,
 };
 
 /// Most disagreements in the log and in the status.
@@ -74,6 +75,7 @@ pub struct WebState {
     pub(crate) replicas: Replicas,
     /// Receives the result of each check whether this node could write as the leader, apart from the space on the disk.
     pub(crate) reaches_database: watch::Sender<bool>,
+    pub(crate) writes: Writes,
     pub(crate) met_needs: MetNeeds,
     pub(crate) lists_read: ListsRead,
     pub(crate) product_views: ViewCache,
@@ -101,6 +103,7 @@ impl WebState {
             Arc::new(Scheduler::new(database.clone(), definitions.clone(), Arc::clone(&config), bearer.clone()));
 
         Self {
+            writes: Writes::new(database.clone(), health.clone()),
             database,
             leadership,
             bearer,

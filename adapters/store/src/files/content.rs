@@ -108,10 +108,6 @@ impl Store {
         // If an earlier attempt has given this path up, that is no problem any more.
         write.finish("DELETE FROM dead_files WHERE path = $1", &[&file.path]).await?;
 
-        if outcome == Outcome::Stored {
-            // A stored content shows that an earlier failure of the disk is over.
-            self.database.note_new_data();
-        }
         self.new_file.notify_one();
         Ok(outcome)
     }

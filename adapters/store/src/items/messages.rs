@@ -78,32 +78,12 @@ impl Store {
     pub async fn store_batch(
         &self,
         token: &Token,
-        MessageBatch { messages, .. }: MessageBatch,
+        batch: MessageBatch,
         rules: &Rules,
     ) -> Result<Vec<Receipt>, DatabaseError> {
         let mut write = self.write(token).await?;
-        let received = inbox::receive(&mut write, &messages).await?;
-
-        let mut sent = Vec::with_capacity(messages.len());
-        let mut pending = Vec::new();
-        for (place, (message, received)) in messages.into_iter().zip(&received).enumerate() {
-            sent.push(Sent { id: message.id.clone(), scraped_at_ms: message.scraped_at_ms });
-            // A message without a kind is an exact repetition or a conflict, and changes nothing.
-            if let Some(kind) = received.kind {
-                pending.push(Pending { place, kind, message });
-            }
-        }
-        warn_of_wrong_times(&pending, write.now_ms);
-        let answers = Box::pin(apply_in_steps(&mut write, pending, rules)).await?;
-
-        let BatchResult { receipts, inbox_times } = BatchResult::new(sent, received, &answers);
-        inbox::note_outdated(&mut write, &inbox_times).await?;
+        let receipts = Box::pin(write_messages(&mut write, batch, rules)).await?;
         write.commit().await?;
-
-        // A stored item shows that an earlier failure of the disk is over.
-        if receipts.iter().any(|receipt| receipt.outcome == Outcome::Stored && !receipt.outdated) {
-            self.database.note_new_data();
-        }
         Ok(receipts)
     }
 
@@ -146,6 +126,31 @@ impl BatchResult {
         }
         result
     }
+}
+
+/// Takes a batch through all four stages, in a transaction that the caller ends.
+pub(crate) async fn write_messages(
+    write: &mut Write,
+    MessageBatch { messages, .. }: MessageBatch,
+    rules: &Rules,
+) -> Result<Vec<Receipt>, DatabaseError> {
+    let received = inbox::receive(write, &messages).await?;
+
+    let mut sent = Vec::with_capacity(messages.len());
+    let mut pending = Vec::new();
+    for (place, (message, received)) in messages.into_iter().zip(&received).enumerate() {
+        sent.push(Sent { id: message.id.clone(), scraped_at_ms: message.scraped_at_ms });
+        // A message without a kind is an exact repetition or a conflict, and changes nothing.
+        if let Some(kind) = received.kind {
+            pending.push(Pending { place, kind, message });
+        }
+    }
+    warn_of_wrong_times(&pending, write.now_ms);
+    let answers = Box::pin(apply_in_steps(write, pending, rules)).await?;
+
+    let BatchResult { receipts, inbox_times } = BatchResult::new(sent, received, &answers);
+    inbox::note_outdated(write, &inbox_times).await?;
+    Ok(receipts)
 }
 
 /// Applies the messages a few at a time, so that neither they nor their stored items exceed [`Weight::STEP_MAX`].

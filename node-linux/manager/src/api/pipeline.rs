@@ -8,10 +8,8 @@ use symphony_client::WebClient;
 use symphony_model::pipeline::{PipelineReport, Stage, StageName, StageState};
 use symphony_pipeline::{
     cached::Cached,
-    faults::ClusterHealth,
-    stages::{
-        DATABASE_ADVICE, LEADER_ADVICE, SOURCE_TIMEOUT, StoredFigures, diagnose_database, request_within, within,
-    },
+    stages::{SOURCE_TIMEOUT, StoredFigures, diagnose_database, request_within, within},
+    storing::{LeaderAnswer, StoreCheck},
 };
 use symphony_protocols::{
     broker::{Broker, server::QueueServer},
@@ -21,6 +19,7 @@ use symphony_protocols::{
 use symphony_service::{Routes, openapi};
 use symphony_store::Store;
 use tokio::sync::watch;
+use url::Url;
 
 use crate::{backlog::Backlog, dead_letters::LetterStore, known_leader::KnownLeader};
 
@@ -51,10 +50,18 @@ pub(crate) struct PipelineSources {
     pub(crate) health: Health,
     pub(crate) items: Backlog,
     pub(crate) files: Option<Backlog>,
-    /// The latest report on the cluster.
-    pub(crate) cluster: watch::Sender<Option<ClusterHealth>>,
+    /// Has the token, without which a private leader hides its errors.
+    pub(crate) leader_client: WebClient,
+    pub(crate) store_check: StoreCheck,
     /// Why a mail about a fault has not left.
     pub(crate) fault_mail_error: watch::Receiver<Option<String>>,
+}
+
+/// The state of each stage, without the figures of the database.
+pub(crate) struct StageStates {
+    pub(crate) stages: Vec<Stage>,
+    /// Whether a scraper has files for an FTP server, and cannot upload them.
+    pub(crate) has_failed_upload: bool,
 }
 
 impl PipelineSources {
@@ -64,24 +71,35 @@ impl PipelineSources {
         Routes::new().route(openapi::pipeline_report(), report).into_router()
     }
 
-    /// Returns the state of each stage, without the figures of the database. The lasting faults come from here, too.
-    pub(crate) async fn diagnose(&self) -> Vec<Stage> {
-        let ([site, scraper], queue, leads, database) =
-            tokio::join!(self.scraping(), self.queue(), self.check_leader(), self.database());
+    /// Asks all sources. The lasting faults come from here, too.
+    pub(crate) async fn diagnose(&self) -> StageStates {
+        let scrapers = join_all(self.scrapers.iter().map(|url| self.ask_scraper(url)));
+        let (scrapers, queue, answer, database) =
+            tokio::join!(scrapers, self.queue(), self.ask_leader(), diagnose_database(&self.database));
+        let [site, scraper] = scraping(&scrapers, &queue);
         let manager = self.manager(&queue);
-        let leader = self.leader(leads, &database);
+
+        // The manager's dependency keeps the error of the last request until the next one.
+        let upload_error = self.health.error_of("leader").filter(|_| self.items.get() > 0);
+        let [leader, database] = self.store_check.stages(answer, database, upload_error);
 
         let files = Stage { backlog: self.files.as_ref().map(Backlog::get), ..Stage::new(StageName::Files) };
-        let files = self.with_health(files, "ftp", FILES_ADVICE);
+        let failed_upload =
+            scrapers.iter().flat_map(PipelineReport::failures).find(|(name, _)| *name == StageName::Files);
+        let files = match failed_upload {
+            Some((_, why)) => files.failed(&why.reason, &why.advice),
+            None => self.with_health(files, "ftp", FILES_ADVICE),
+        };
         let mails = match self.fault_mail_error.borrow().clone() {
             Some(reason) => Stage::new(StageName::Mails).failed(reason, MAILS_ADVICE),
             None => self.with_health(Stage::new(StageName::Mails), "mail", MAILS_ADVICE),
         };
-        vec![site, scraper, queue, manager, leader, database, files, mails]
+        let stages = vec![site, scraper, queue, manager, leader, database, files, mails];
+        StageStates { stages, has_failed_upload: failed_upload.is_some() }
     }
 
     async fn report(&self) -> PipelineReport {
-        let (stages, figures) = tokio::join!(self.diagnose(), StoredFigures::read(&self.database));
+        let (StageStates { stages, .. }, figures) = tokio::join!(self.diagnose(), StoredFigures::read(&self.database));
         PipelineReport { stages: stages.into_iter().map(|stage| StoredFigures::add_to(&figures, stage)).collect() }
     }
 
@@ -116,37 +134,25 @@ impl PipelineSources {
         }
     }
 
-    async fn database(&self) -> Stage {
-        let stage = diagnose_database(&self.database).await;
-        match self.cluster.borrow().as_ref().and_then(ClusterHealth::database_error) {
-            Some(reason) if stage.state == StageState::Working => stage.failed(reason, DATABASE_ADVICE),
-            _ => stage,
-        }
-    }
-
-    fn leader(&self, leads: Result<(), String>, database: &Stage) -> Stage {
-        let stage = Stage::new(StageName::Leader);
-        let accepts_writes = self.cluster.borrow().as_ref().and_then(ClusterHealth::accepts_writes);
-        let stage = match leads {
-            Err(reason) => stage.failed(reason, LEADER_ADVICE),
-            // The manager's dependency keeps the error of the last request until the next one.
-            Ok(()) if accepts_writes == Some(true) && self.items.get() == 0 => stage,
-            Ok(()) => self.with_health(stage, "leader", LEADER_ADVICE),
+    /// Asks the leader whether it still leads, and whether its writes succeed. An idle manager would not notice otherwise.
+    async fn ask_leader(&self) -> LeaderAnswer {
+        let Some(leader) = self.known_leader.current() else {
+            return LeaderAnswer::Absent("no leader is known".into());
         };
-        if stage.state == StageState::Failed && database.state == StageState::Failed {
-            return stage.unknown("a leader needs the database", DATABASE_ADVICE);
-        }
-        stage
-    }
-
-    /// Asks the leader whether it still leads. An idle manager would not notice otherwise.
-    async fn check_leader(&self) -> Result<(), String> {
-        let leader = self.known_leader.current().ok_or("no leader is known")?;
         let node = leader.token.holder;
-        match request_within(SOURCE_TIMEOUT, self.client.leader(&leader.url)).await {
-            Ok(Some(_)) => Ok(()),
-            Ok(None) => Err(format!("node {node} does not lead any more, and no other node has taken over")),
-            Err(error) => Err(format!("the last leader, node {node}, does not answer: {error}")),
+        let ask = async {
+            tokio::try_join!(self.client.leader(&leader.url), self.leader_client.health_with_token(&leader.url))
+        };
+        match request_within(SOURCE_TIMEOUT, ask).await {
+            Ok((Some(_), health)) => {
+                let host = Url::parse(&leader.url).ok().and_then(|url| url.host_str().map(str::to_owned));
+                let name = host.map_or_else(|| node.to_string(), |host| format!("{node} ({host})"));
+                LeaderAnswer::new(&name, |dependency| health.error_of(dependency))
+            }
+            Ok((None, _)) => {
+                LeaderAnswer::Absent(format!("node {node} does not lead any more, and no other node has taken over"))
+            }
+            Err(error) => LeaderAnswer::Absent(format!("the last leader, node {node}, does not answer: {error}")),
         }
     }
 
@@ -166,17 +172,6 @@ impl PipelineSources {
         }
     }
 
-    /// Returns the stages site and scraper, summed over all scrapers.
-    async fn scraping(&self) -> [Stage; 2] {
-        let reports = join_all(self.scrapers.iter().map(|url| self.ask_scraper(url))).await;
-        [StageName::Site, StageName::Scraper].map(|name| {
-            reports.iter().filter_map(|report| report.stage(name).cloned()).reduce(sum).unwrap_or_else(|| {
-                let advice = "Add the URL of each scraper to `manager.scrapers`.";
-                Stage::new(name).unknown("the manager knows no scraper", advice)
-            })
-        })
-    }
-
     async fn ask_scraper(&self, url: &str) -> PipelineReport {
         request_within(SOURCE_TIMEOUT, self.client.pipeline(url)).await.unwrap_or_else(|error| PipelineReport {
             stages: vec![
@@ -187,6 +182,23 @@ impl PipelineSources {
     }
 }
 
+/// Returns the stages site and scraper, summed over the reports of all scrapers.
+fn scraping(reports: &[PipelineReport], queue: &Stage) -> [Stage; 2] {
+    let own_stage = |report: &PipelineReport, name| {
+        let stage = report.stage(name)?.clone();
+        // A scraper that cannot publish has failed only if the queue works for others.
+        let lacks_queue = report.failures().any(|(name, _)| name == StageName::Queue);
+        let is_explained = name == StageName::Scraper && lacks_queue && queue.state == StageState::Failed;
+        Some(if is_explained { stage.unknown("a scraper needs the queue", QUEUE_ADVICE) } else { stage })
+    };
+    [StageName::Site, StageName::Scraper].map(|name| {
+        reports.iter().filter_map(|report| own_stage(report, name)).reduce(sum).unwrap_or_else(|| {
+            let advice = "Add the URL of each scraper to `manager.scrapers`.";
+            Stage::new(name).unknown("the manager knows no scraper", advice)
+        })
+    })
+}
+
 /// Adds the figures of two stages, and keeps the worse state.
 fn sum(one: Stage, other: Stage) -> Stage {
     let add = |one: Option<u64>, other: Option<u64>| one.into_iter().chain(other).reduce(u64::saturating_add);
@@ -194,4 +206,24 @@ fn sum(one: Stage, other: Stage) -> Stage {
     let backlog = add(one.backlog, other.backlog);
     let worse = if one.state == StageState::Working || other.state == StageState::Failed { other } else { one };
     Stage { per_minute, backlog, ..worse }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_queue_explains_a_scraper_that_cannot_publish_but_not_a_dead_one() {
+        let failed = |name| Stage::new(name).failed("why", "how");
+        let dead = PipelineReport { stages: vec![failed(StageName::Scraper)] };
+        let cut_off = PipelineReport { stages: vec![failed(StageName::Scraper), failed(StageName::Queue)] };
+        let state = |reports: &[&PipelineReport], queue| {
+            let reports: Vec<_> = reports.iter().copied().cloned().collect();
+            scraping(&reports, &queue)[1].state
+        };
+
+        assert_eq!(state(&[&cut_off], Stage::new(StageName::Queue)), StageState::Failed);
+        assert_eq!(state(&[&cut_off], failed(StageName::Queue)), StageState::Unknown);
+        assert_eq!(state(&[&cut_off, &dead], failed(StageName::Queue)), StageState::Failed);
+    }
 }

@@ -322,9 +322,9 @@ impl Uploader {
         sleep(self.timeouts.drain).await;
     }
 
-    /// Returns whether the leader is ready, and its database has room and commits.
+    /// Returns whether the leader is ready, and its database would store and commit another message.
     async fn is_healthy(&self, leader: &Leader) -> bool {
-        self.check.is_ready(leader).await && !self.check.lacks_storage(leader).await && self.check.commits().await
+        self.check.is_ready(leader).await && !self.check.fails_for_all(leader).await && self.check.commits().await
     }
 
     /// Acknowledges all entries at the same time, so that RabbitMQ receives one acknowledgement for many messages.

@@ -20,7 +20,7 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::{FaultWatch, letters::LetterCauses, seconds::SecondsSearch};
-use crate::api::pipeline::PipelineSources;
+use crate::api::pipeline::{PipelineSources, StageStates};
 
 /// Longest wait for the report on the cluster. A node waits up to four seconds for a leader that is silent.
 const CLUSTER_TIMEOUT: Duration = Duration::from_secs(6);
@@ -101,7 +101,6 @@ impl Observer {
     async fn observe(&self, Sources { pipeline, unwatched }: &Sources, recent: &mut Recent) -> Observation {
         pipeline.database.rest().await;
         let cluster: Option<ClusterHealth> = self.ask_web_nodes(pipeline, "/v1/cluster").await;
-        pipeline.cluster.send_replace(cluster.clone());
 
         let term = cluster.as_ref().and_then(ClusterHealth::leader_term);
         if term.is_some() && term != recent.term {
@@ -115,7 +114,7 @@ impl Observer {
             recent.fetches_left -= 1;
         }
 
-        let (stages, letters, certificates, seconds, rollback) = tokio::join!(
+        let (StageStates { stages, has_failed_upload }, letters, certificates, seconds, rollback) = tokio::join!(
             pipeline.diagnose(),
             recent.letters.faults(&pipeline.letters),
             self.certificate_alarms(pipeline),
@@ -126,7 +125,13 @@ impl Observer {
         let rollback = recent.rollback.and_then(|rollback| Fault::from_rollback(rollback, now_ms()));
         let failovers = recent.history.fault(self.fault_after, now_ms());
         let others = seconds.into_iter().chain(failovers).chain(rollback).collect();
-        Findings { stages, cluster, letters, certificates, others }.judge(unwatched, now_ms())
+
+        let mut unwatched = unwatched.clone();
+        if has_failed_upload {
+            // A scraper has an FTP server, even if this manager has none.
+            unwatched.retain(|subject| *subject != Subject::Files);
+        }
+        Findings { stages, cluster, letters, certificates, others }.judge(&unwatched, now_ms())
     }
 
     /// Returns the response of the leader, or of the first other node that answers.

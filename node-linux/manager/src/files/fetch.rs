@@ -77,8 +77,8 @@ impl Files {
         let result = timeout(FILE_TIMEOUT, self.fetch_and_upload(ftp, file)).await;
         let result = result.unwrap_or_else(|_| Err(TransferError::Timeout(file.path.clone())));
 
-        let is_disk_full = result.is_err() && self.is_disk_full().await;
-        match Setback::from_attempt(&result, is_disk_full) {
+        let fails_for_all = result.is_err() && self.fails_for_all().await;
+        match Setback::from_attempt(&result, fails_for_all) {
             None => {}
             Some(Setback::PutBack) => self.listings.put_back(file, Instant::now(), self.every),
             Some(Setback::Interrupted) => self.listings.note_interruption(file, Instant::now(), self.every),
@@ -86,10 +86,10 @@ impl Files {
         result.map(drop)
     }
 
-    /// Returns whether the disk of the database has lately refused a write of the leader.
-    async fn is_disk_full(&self) -> bool {
+    /// Returns whether the leader knows that any write would fail now.
+    async fn fails_for_all(&self) -> bool {
         let Some(leader) = self.known_leader.current() else { return false };
-        self.write_check().lacks_storage(&leader).await
+        self.write_check().fails_for_all(&leader).await
     }
 
     fn write_check(&self) -> WriteCheck {
@@ -188,12 +188,12 @@ impl Files {
 
 impl Setback {
     /// Judges the result of [`Files::fetch_and_upload`]. Returns none if nothing counts against the file.
-    fn from_attempt(result: &Result<bool, TransferError>, is_disk_full: bool) -> Option<Self> {
+    fn from_attempt(result: &Result<bool, TransferError>, fails_for_all: bool) -> Option<Self> {
         match result {
             Ok(true) => None,
             Ok(false) | Err(TransferError::Timeout(_)) => Some(Self::PutBack),
-            // The attempts go on, because only they can show that the database has room again.
-            Err(TransferError::Database(_) | TransferError::Leader(_)) if is_disk_full => None,
+            // The attempts go on, because only they can show that a full disk has room again.
+            Err(TransferError::Database(_) | TransferError::Leader(_)) if fails_for_all => None,
             Err(TransferError::Ftp(_) | TransferError::Database(_) | TransferError::Leader(_)) => {
                 Some(Self::Interrupted)
             }
@@ -214,7 +214,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_full_disk_does_not_count_against_a_file() {
+    fn a_failure_that_any_write_would_meet_does_not_count_against_a_file() {
         let not_stored = Err(TransferError::Leader("503".into()));
         assert_eq!(Setback::from_attempt(&not_stored, true), None);
         assert_eq!(Setback::from_attempt(&not_stored, false), Some(Setback::Interrupted));

@@ -18,7 +18,8 @@ use symphony_model::{
     records::{Leader, Outcome, Token},
     run::{RunBatch, RunMessage, RunResponse},
 };
-use symphony_protocols::http::Problem;
+use symphony_pipeline::faults::STORAGE;
+use symphony_protocols::http::{Health, Problem, health::Report};
 use tokio::{net::TcpListener, time::sleep};
 use tokio_util::task::AbortOnDropHandle;
 
@@ -54,6 +55,8 @@ pub(crate) struct Script {
     pub(crate) otherwise: Mood,
     pub(crate) term: u64,
     pub(crate) is_ready: bool,
+    /// Whether it reports that any message would fail.
+    pub(crate) fails_for_all: bool,
     /// Number of readiness checks.
     pub(crate) looks: usize,
     /// Items, sites of runs and paths that determine the outcome of each POST with them.
@@ -77,6 +80,7 @@ impl StandIn {
             otherwise: Mood::Store,
             term,
             is_ready: true,
+            fails_for_all: false,
             looks: 0,
             poison: Vec::new(),
             posts: Vec::new(),
@@ -129,10 +133,17 @@ async fn leader(State((url, script)): State<SharedScript>) -> Json<LeaderInfo> {
     Json(LeaderInfo { term: script.lock().unwrap().term, node: 1, url: Some(url) })
 }
 
-async fn readiness(State((_, script)): State<SharedScript>) -> StatusCode {
+async fn readiness(State((_, script)): State<SharedScript>) -> Report {
     let mut script = script.lock().unwrap();
     script.looks += 1;
-    if script.is_ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE }
+    let health = Health::new();
+    if !script.is_ready {
+        health.set_draining();
+    }
+    if script.fails_for_all {
+        health.side_task(STORAGE).down("a table is locked");
+    }
+    health.report()
 }
 
 async fn items(

@@ -1,6 +1,6 @@
 //! Decides which of a manager's findings are faults of their own, and which only follow from another fault.
 
-use symphony_model::pipeline::Stage;
+use symphony_model::pipeline::{Stage, StageName, StageState};
 
 use super::{ClusterHealth, Fault, Observation, Subject};
 
@@ -28,6 +28,9 @@ impl Findings {
         seen.faults.extend(stages.iter().filter_map(|stage| Fault::from_stage(stage, now_ms)));
         seen.faults.retain(|fault| !unwatched.contains(&fault.subject));
 
+        if stages.iter().any(|stage| stage.name == StageName::Database && stage.state == StageState::Unknown) {
+            seen.unknown.push(Subject::Database);
+        }
         if seen.has(Subject::Database) {
             // A leader needs the database, and so does the search for wrong times.
             seen.set_aside(Subject::Leader);
@@ -37,9 +40,9 @@ impl Findings {
             // A manager answers scrapers through the queue's server.
             seen.set_aside(Subject::Manager);
         }
-        if seen.has(Subject::Queue) || seen.has(Subject::Files) {
-            // A scraper needs both servers.
-            seen.set_aside(Subject::Scraper);
+        if seen.has(Subject::Queue) && !seen.has(Subject::Scraper) {
+            // A scraper that could not publish before the queue failed may still be unable to.
+            seen.unknown.push(Subject::Scraper);
         }
 
         match letters {

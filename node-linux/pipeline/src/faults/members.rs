@@ -3,9 +3,11 @@
 use std::collections::BTreeSet;
 
 use serde::Deserialize;
+use symphony_model::pipeline::{Stage, StageName};
 use url::Url;
 
 use super::{DATABASE, Fault, SHARED_DATABASE, STORAGE, STORAGE_RECOVERY, Subject};
+use crate::storing::LeaderAnswer;
 
 /// The kinds of alarms that the crate `symphony-cluster` gives, beside the names of dependencies.
 const CERTIFICATE: &str = "certificate";
@@ -28,8 +30,6 @@ pub struct ClusterHealth {
 #[derive(Clone, Debug, Deserialize)]
 struct LeaderHealth {
     id: u16,
-    /// Unknown if it does not answer over HTTP.
-    accepts_writes: Option<bool>,
 }
 
 #[derive(Clone, Debug, Deserialize)]
@@ -87,19 +87,13 @@ impl ClusterHealth {
         self.leader.as_ref().map(|_| self.term)
     }
 
-    /// Returns whether the leader accepts writes, if that is known.
+    /// Returns the fault of a leader whose writes fail.
     #[must_use]
-    pub fn accepts_writes(&self) -> Option<bool> {
-        self.leader.as_ref()?.accepts_writes
-    }
-
-    /// Returns why the leader's writes fail. Others may notice nothing, because a full database can still be read.
-    #[must_use]
-    pub fn database_error(&self) -> Option<String> {
+    pub fn database_fault(&self, now_ms: i64) -> Option<Fault> {
         let leader = self.leader_row()?;
-        let kinds = [DATABASE, STORAGE, STORAGE_RECOVERY];
-        let alarm = leader.alarm_details.iter().find(|alarm| kinds.contains(&alarm.kind.as_str()))?;
-        Some(format!("the leader, node {}, reports {}", leader.id_and_host(), alarm.text))
+        let error_of = |name: &str| Some(leader.alarm_details.iter().find(|alarm| alarm.kind == name)?.text.clone());
+        let LeaderAnswer::CannotStore(why) = LeaderAnswer::new(&leader.id_and_host(), error_of) else { return None };
+        Fault::from_stage(&Stage::new(StageName::Database).failed(why.reason, &why.advice), now_ms)
     }
 
     /// Returns a sentence with the host of each member, for faults whose causes have only ids.
@@ -240,14 +234,14 @@ mod tests {
         let cluster = cluster(None, &[(2, DATABASE, 2)]);
         assert_eq!(faults(&cluster, false), ["member-2"]);
         assert_eq!(faults(&cluster, true), [""; 0]);
-        assert_eq!(cluster.database_error(), None);
+        assert_eq!(cluster.database_fault(0), None);
     }
 
     #[test]
     fn a_full_disk_and_a_certificate_are_no_faults_of_the_member_that_reports_them() {
         let cluster = cluster(None, &[(1, STORAGE, 1), (2, CERTIFICATE, 2), (3, CERTIFICATE, 3)]);
         assert_eq!(faults(&cluster, false), [""; 0]);
-        assert!(cluster.database_error().is_some_and(|error| error.contains(STORAGE)));
+        assert!(cluster.database_fault(0).is_some_and(|fault| fault.cause.contains(STORAGE)));
 
         let certificates = Fault::from_certificates(cluster.certificate_alarms().collect(), 0);
         assert_eq!(certificates.unwrap().cause, CERTIFICATE);
@@ -262,7 +256,7 @@ mod tests {
     fn a_disk_that_has_not_recovered_is_a_fault_of_the_database_only_at_the_leader() {
         for (node, is_fault) in [(1, true), (2, false)] {
             let cluster = cluster(None, &[(node, STORAGE_RECOVERY, node)]);
-            assert_eq!(cluster.database_error().is_some(), is_fault);
+            assert_eq!(cluster.database_fault(0).is_some(), is_fault);
             assert_eq!(faults(&cluster, false), [""; 0]);
         }
     }

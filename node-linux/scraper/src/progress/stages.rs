@@ -1,4 +1,4 @@
-//! `GET /v1/pipeline` of the scraper: the stages site and scraper.
+//! `GET /v1/pipeline` of the scraper: the stages site and scraper, and the stage of each server that it cannot use.
 
 use std::{collections::VecDeque, time::Duration};
 
@@ -24,7 +24,8 @@ const SITE_ADVICE: &str = "Open the site in a browser. If it works, check `start
 const STATE_ADVICE: &str = "Check free space and permissions of the folder `scraper.state`.";
 const PUBLISH_ADVICE: &str =
     "Check the broker and the scraper's `broker.url`. The scraper keeps the items and retries.";
-const UPLOAD_ADVICE: &str = "Check the FTP server and the scraper's `[ftp]`. The scraper keeps the files and retries.";
+const UPLOAD_ADVICE: &str =
+    "Check that the FTP server runs, and check the scraper's `[ftp]`. The scraper keeps the files and retries.";
 
 /// Returns the route, and samples `progress` as long as the route exists.
 pub fn routes(progress: watch::Receiver<Progress>) -> Router {
@@ -68,14 +69,19 @@ fn report(progress: &Progress, minute_ago: &Totals, health: &Health) -> Pipeline
         backlog: Some(progress.current.values().map(|site| site.items_waiting).sum()),
         ..Stage::new(StageName::Scraper)
     };
+    let mut servers = Vec::new();
     if let Some(error) = progress.state_errors.values().next() {
         scraper = scraper.failed(error, STATE_ADVICE);
     } else if let Some(error) = progress.publish_error.clone().or_else(|| health.error_of(BROKER)) {
+        // Only a manager can tell whether the queue works for others.
         scraper = scraper.failed(format!("cannot publish: {error}"), PUBLISH_ADVICE);
-    } else if let Some(error) = &progress.upload_error {
-        scraper = scraper.failed(format!("cannot upload {error}"), UPLOAD_ADVICE);
+        servers.push(Stage::new(StageName::Queue).failed(error, PUBLISH_ADVICE));
     }
-    PipelineReport { stages: vec![site, scraper] }
+    // The scraper still works, because items need no FTP server.
+    if let Some(error) = &progress.upload_error {
+        servers.push(Stage::new(StageName::Files).failed(format!("a scraper cannot upload {error}"), UPLOAD_ADVICE));
+    }
+    PipelineReport { stages: [site, scraper].into_iter().chain(servers).collect() }
 }
 
 #[cfg(test)]
@@ -90,8 +96,15 @@ mod tests {
             report.failures().map(|(name, _)| name).collect::<Vec<_>>()
         };
         health.dependency(BROKER).down("connection refused");
-        assert_eq!(failed(), [StageName::Scraper]);
+        assert_eq!(failed(), [StageName::Scraper, StageName::Queue]);
         health.dependency(BROKER).up();
         assert_eq!(failed(), []);
+    }
+
+    #[test]
+    fn a_scraper_that_cannot_upload_works_and_names_the_ftp_server() {
+        let progress = Progress { upload_error: Some("connection refused".into()), ..Progress::default() };
+        let report = report(&progress, &Totals::default(), &Health::new());
+        assert_eq!(report.failures().map(|(name, _)| name).collect::<Vec<_>>(), [StageName::Files]);
     }
 }

@@ -34,7 +34,8 @@ const WAITING_SIZE_MAX: u64 = 1024 * 1024 * 1024;
 
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(300);
 const BACKOFF_FIRST: Duration = Duration::from_millis(500);
-const BACKOFF_LONGEST: Duration = Duration::from_secs(60);
+// The error of the last attempt marks the FTP server as failed until the next one.
+const BACKOFF_LONGEST: Duration = Duration::from_secs(20);
 
 /// Uploads files.
 #[async_trait]

@@ -19,7 +19,7 @@ use symphony_model::{
     records::{Outcome, Page, StoredFile},
     run::is_report,
 };
-use symphony_pipeline::{paging::link_to_next, problem::read_failed, wording};
+use symphony_pipeline::{faults::WriteKind, paging::link_to_next, problem::read_failed, wording};
 use symphony_protocols::http::Problem;
 use symphony_service::{
     Routes,
@@ -93,13 +93,15 @@ async fn store(
     let names_format = headers.contains_key(FORMAT_HEADER);
     let file = upload::read(form, names_format).await?;
 
-    let defined = web.definitions.current().await.map_err(|error| failure::write_failed(&web, &fence, &error))?;
-    let is_list = defined.feeds.is_path_of_list(&file.path);
-    let stored = match mails_about(&file.path, is_list, &web.config.mail) {
-        FileMails::Daily => web.database.store_file_for_digest(&fence, &file, wording::new_file(&file)).await,
-        FileMails::Each => web.database.store_file(&fence, &file, Some(wording::new_file(&file))).await,
-        FileMails::Off => web.database.store_file(&fence, &file, None).await,
+    let write = async {
+        let is_list = web.definitions.current().await?.feeds.is_path_of_list(&file.path);
+        match mails_about(&file.path, is_list, &web.config.mail) {
+            FileMails::Daily => web.database.store_file_for_digest(&fence, &file, wording::new_file(&file)).await,
+            FileMails::Each => web.database.store_file(&fence, &file, Some(wording::new_file(&file))).await,
+            FileMails::Off => web.database.store_file(&fence, &file, None).await,
+        }
     };
+    let stored = web.writes.observe(WriteKind::File, &fence, Box::pin(write)).await;
 
     // The store verifies the hash. Only after a refusal is it computed again, to tell the client the right one.
     if let Err(error @ DatabaseError::Invalid(_)) = &stored {

@@ -27,6 +27,7 @@ use symphony_model::{
     change::reading::ItemBatch,
     records::{Outcome, Token},
 };
+use symphony_pipeline::faults::WriteKind;
 use symphony_protocols::{http::Problem, task};
 use symphony_service::{
     Routes,
@@ -95,10 +96,13 @@ async fn store(web: &WebState, fence: &Token, mut batch: MessageBatch) -> Result
     // the items that arrive here, whether a scraper or another publisher has sent them.
     web.has_scraped_items.store(true, Ordering::Relaxed);
 
-    let failed = |error| failure::write_failed(web, fence, &error);
-    let defined = web.definitions.current().await.map_err(failed)?;
-    moved_products::restore_ids(&web.database, &defined, &mut batch).await.map_err(failed)?;
-    let results = web.database.store_batch(fence, batch, &defined.rules).await.map_err(failed)?;
+    let write = async {
+        let defined = web.definitions.current().await?;
+        moved_products::restore_ids(&web.database, &defined, &mut batch).await?;
+        web.database.store_batch(fence, batch, &defined.rules).await
+    };
+    let results = web.writes.observe(WriteKind::Items, fence, Box::pin(write)).await;
+    let results = results.map_err(|error| failure::write_failed(web, fence, &error))?;
 
     for result in &results {
         metrics::counter!("symphony_items_received_total", "outcome" => label(result.outcome)).increment(1);

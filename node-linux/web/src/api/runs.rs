@@ -5,6 +5,7 @@ use symphony_model::{
     records::Token,
     run::{RunBatch, RunMessage, RunResponse},
 };
+use symphony_pipeline::faults::WriteKind;
 use symphony_protocols::http::Problem;
 use symphony_service::{
     Routes,
@@ -49,10 +50,12 @@ async fn store(web: &WebState, fence: &Token, messages: &[RunMessage]) -> Result
         check_count("gone items", message.gone.len(), RunMessage::GONE_MAX)?;
     }
 
-    let failed = |error| failure::write_failed(web, fence, &error);
-    let defined = web.definitions.current().await.map_err(failed)?;
-    let writer = RunWriter { database: &web.database, alerting: &web.alerting, defined: &defined, fence };
-    let gone = Box::pin(writer.store(messages)).await.map_err(failed)?;
+    let write = async {
+        let defined = web.definitions.current().await?;
+        RunWriter { database: &web.database, alerting: &web.alerting, defined: &defined, fence }.store(messages).await
+    };
+    let gone = web.writes.observe(WriteKind::Runs, fence, Box::pin(write)).await;
+    let gone = gone.map_err(|error| failure::write_failed(web, fence, &error))?;
     if messages.iter().any(|message| message.result.is_some()) {
         web.alerting.run_ended.notify_one();
     }

@@ -13,7 +13,7 @@ use symphony_model::{
     feed::link::upload_path,
     records::{FileState, NewFile},
 };
-use symphony_pipeline::{previews::Upload, problem::read_failed};
+use symphony_pipeline::{faults::WriteKind, previews::Upload, problem::read_failed};
 use symphony_protocols::{http::Problem, task};
 use symphony_service::{
     Routes,
@@ -93,7 +93,8 @@ async fn store(
     let state = FileState { path: path.clone(), size: content.len() as u64, modified_at_ms };
     let content_type = "application/octet-stream".to_owned();
     let file = NewFile { path: path.clone(), modified_at_ms, content_type, sha256: sha256.clone(), content };
-    web.database.store_file(&fence, &file, None).await.map_err(failed)?;
+    let write = Box::pin(web.database.store_file(&fence, &file, None));
+    web.writes.observe(WriteKind::File, &fence, write).await.map_err(failed)?;
     // No listing of an FTP server will end its entry in the ledger.
     web.database.mark_gone(&fence, &[state]).await.map_err(failed)?;
     if let Some(feed) = feed.filter(|feed| feeds.is_active(feed)) {

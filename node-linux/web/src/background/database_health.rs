@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use symphony_pipeline::faults::{DATABASE, STORAGE, STORAGE_RECOVERY};
+use symphony_pipeline::faults::{DATABASE, STORAGE};
 use symphony_protocols::{
     http::{Dependency, Health, health::DependencyStatus},
     unix_time::now_ms,
@@ -24,7 +24,7 @@ pub(crate) async fn watch(web: WebState, dependency: Dependency) {
     tokio::join!(
         check_regularly(&web, &dependency),
         search_for_damage(&web, &dependency),
-        watch_storage(&web),
+        web.writes.run_trials(&web.leadership),
         watch_for_rollback(&web.database),
     );
 }
@@ -40,33 +40,6 @@ async fn watch_for_rollback(database: &Store) {
             Ok(None) => database.rest().await,
             Err(error) => tracing::debug!(%error, "cannot check whether the database has gone back"),
         }
-    }
-}
-
-/// Reports a disk that refuses writes. The node stays ready, because only the next write can show that there is room again.
-async fn watch_storage(web: &WebState) {
-    let mut recent = None;
-    let mut awaits_recovery = false;
-    loop {
-        let change = web.database.storage_change(recent.as_deref());
-        recent = if awaits_recovery { timeout(CHECK_EVERY, change).await.unwrap_or(None) } else { change.await };
-
-        // A follower stores nothing, so it would wait for ever.
-        let leadership = web.leadership.current();
-        let follows = leadership.leader.is_some_and(|leader| leader != leadership.me);
-        let unresolved = web.database.unresolved_storage_failure().filter(|_| recent.is_none() && !follows);
-        awaits_recovery = unresolved.is_some();
-
-        report(&web.health, STORAGE, recent.clone());
-        report(&web.health, STORAGE_RECOVERY, unresolved.map(|reason| format!("{reason}; nothing was stored since")));
-    }
-}
-
-fn report(health: &Health, side_task: &str, failure: Option<String>) {
-    let side_task = health.side_task(side_task);
-    match failure {
-        Some(reason) => side_task.down(reason),
-        None => side_task.up(),
     }
 }
 
@@ -117,6 +90,11 @@ async fn check_regularly(web: &WebState, dependency: &Dependency) {
 pub(crate) fn is_up(health: &Health) -> bool {
     let dependencies = health.report().dependencies;
     dependencies.iter().any(|dependency| dependency.name == DATABASE && dependency.status == DependencyStatus::Up)
+}
+
+/// Returns whether the database answers, and would store a message.
+pub(crate) fn stores(health: &Health) -> bool {
+    is_up(health) && health.error_of(STORAGE).is_none()
 }
 
 /// Returns since when the checks fail, in milliseconds since the Unix epoch; now if the latest has succeeded.

@@ -105,6 +105,7 @@ impl WebIo for Surroundings {
         let Some(health) = as_over_http::<ClusterHealth>(report) else { return Vec::new() };
 
         let mut faults = health.member_faults(!database_health::is_up(&self.web.health), now_ms());
+        faults.extend(health.database_fault(now_ms()));
         faults.extend(Fault::from_certificates(health.certificate_alarms().collect(), now_ms()));
         faults
     }

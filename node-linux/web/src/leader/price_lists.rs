@@ -17,6 +17,7 @@ use std::{
 };
 
 use symphony_model::{feed::ListState, records::Token};
+use symphony_pipeline::faults::WriteKind;
 use symphony_store::{DatabaseError, FetchedFile};
 
 use super::task::LeaderTask;
@@ -68,7 +69,8 @@ pub(crate) async fn run(web: WebState) {
             if let Some(search) = search.as_mut().filter(|_| next.list.state == ListState::Storing) {
                 search.dates_checked_on = None;
             }
-            Box::pin(import::import(&web, &token, next)).await.map(|()| true)
+            let import = Box::pin(import::import(&web, &token, next));
+            web.writes.observe(WriteKind::List, &token, import).await.map(|()| true)
         };
         let begun = std::time::Instant::now();
         let has_worked = cycle.await;

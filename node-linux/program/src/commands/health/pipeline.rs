@@ -5,6 +5,7 @@ use std::{fmt::Write as _, process::ExitCode, time::Instant};
 use symphony_client::WebClient;
 use symphony_config::{Config, Loaded};
 use symphony_model::pipeline::{PipelineReport, Stage, StageName, StageState};
+use symphony_pipeline::storing::blocks_storing;
 use symphony_protocols::{broker::check::queue_failure, tls::Tls};
 use tokio::time::sleep;
 
@@ -88,13 +89,10 @@ fn manager_urls(config: &Config) -> Vec<String> {
 /// Returns the names of the stages that keep items from being stored.
 fn obstacles(report: &PipelineReport) -> Vec<&'static str> {
     let is_obstacle = |stage: &&Stage| match stage.name {
-        StageName::Queue | StageName::Manager | StageName::Leader | StageName::Database => {
-            stage.state != StageState::Working
-        }
-        // A cluster may have no scraper.
+        // Without these two, no scraped item is stored. A cluster may have no scraper.
+        StageName::Manager => stage.state != StageState::Working,
         StageName::Scraper => stage.state == StageState::Failed,
-        // Items are stored without these.
-        StageName::Site | StageName::Files | StageName::Mails => false,
+        _ => blocks_storing(stage),
     };
     report.stages.iter().filter(is_obstacle).map(|stage| stage.name.as_str()).collect()
 }
