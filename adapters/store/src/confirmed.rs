@@ -9,8 +9,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 const MARKS_MAX: usize = 64;
 
 /// Identifies a change. After a rollback, its id alone may belong to another one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize)]
-pub(crate) struct ChangeMark {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct ChangeMark {
     pub(crate) id: i64,
     pub(crate) stored_at_ms: i64,
 }
@@ -36,6 +36,11 @@ impl ConfirmedChanges {
             marks.remove(0);
         }
         marks.push(added.last);
+    }
+
+    /// Notes a change that an earlier run of this process has read.
+    pub(crate) fn restore(&self, mark: ChangeMark) {
+        self.lock().insert(0, mark);
     }
 
     /// Returns the marks that need a check.

@@ -222,6 +222,7 @@ pub use symphony_protocols::sql::{DatabaseError, Lock};
 
 pub use self::{
     alerts::bundle::Bundle,
+    confirmed::ChangeMark,
     credentials::{CredentialKind, ProgramToken},
     dead_letters::{LetterFilter, LetterReason, NewLetter, StoredLetter},
     deferred::Deferred,
@@ -235,7 +236,10 @@ pub use self::{
         queue::{FetchedFile, NextList},
         steps::ListStep,
     },
-    mails::stuck::StuckNotices,
+    mails::{
+        channels::{MAIL_SERVER, ReceiverSettings},
+        stuck::StuckNotices,
+    },
     products::matches::MatchChoice,
     rollback::Rollback,
     run_messages::RunReport,

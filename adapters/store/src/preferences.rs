@@ -30,7 +30,9 @@ impl Store {
 
     /// Removes a preference, if it is set.
     pub async fn remove_preference(&self, token: &Token, name: &str) -> Result<(), DatabaseError> {
-        self.write(token).await?.finish("DELETE FROM preferences WHERE name = $1", &[&name]).await.map(drop)
+        let mut write = self.write(token).await?;
+        remove(&mut write, name).await?;
+        write.commit().await
     }
 }
 
@@ -45,4 +47,8 @@ pub(crate) async fn set(
     preference: &(impl Serialize + Sync),
 ) -> Result<(), DatabaseError> {
     write.session.run(SET, &[&name, &value::json(preference)?]).await.map(drop)
+}
+
+pub(crate) async fn remove(write: &mut Write, name: &str) -> Result<(), DatabaseError> {
+    write.session.run("DELETE FROM preferences WHERE name = $1", &[&name]).await.map(drop)
 }

@@ -1,7 +1,8 @@
 //! Notices that the database has gone back: it lacks changes that it had confirmed.
 //!
-//! That happens after the promotion of an asynchronous standby, and after a restore under a running cluster. Only the memory
-//! of a running process can tell. The leader remembers its own commits, and every process the latest change that it has read.
+//! That happens after the promotion of an asynchronous standby, and after a restore. Only a memory outside the database can
+//! tell. The leader remembers its own commits, and every process the latest change that it has read. A manager keeps that
+//! through a restart.
 
 use serde::{Deserialize, Serialize};
 use symphony_protocols::sql::DatabaseError;
@@ -47,6 +48,17 @@ impl Store {
     /// Returns the latest loss that any process has noticed.
     pub async fn rollback(&self) -> Result<Option<Rollback>, DatabaseError> {
         self.preference(PREFERENCE).await
+    }
+
+    /// Returns the latest change that [`Self::check_for_rollback`] has read.
+    #[must_use]
+    pub fn known_change(&self) -> Option<ChangeMark> {
+        self.confirmed.marks().last().copied()
+    }
+
+    /// Makes the next check look for a change that [`Self::known_change`] has returned before a restart.
+    pub fn expect_change(&self, mark: ChangeMark) {
+        self.confirmed.restore(mark);
     }
 
     /// Checks that the database still has the changes that this process knows, and stores a loss for [`Self::rollback`].

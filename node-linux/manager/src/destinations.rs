@@ -2,14 +2,16 @@
 
 use std::{sync::Arc, time::Duration};
 
-use serde::{Deserialize, Serialize};
-use symphony_model::alert::{Recipients, UsualChannel};
-use symphony_pipeline::preferences::MailServer;
+use symphony_model::alert::Recipients;
+use symphony_pipeline::{
+    faults::{KnownReceivers, StoredDestinations},
+    preferences::MailServer,
+};
 use symphony_protocols::{
     smtp::{MailSettingsError, Mailer},
     tls::Tls,
 };
-use symphony_store::{DatabaseError, Store};
+use symphony_store::{DatabaseError, ReceiverSettings, Store};
 use tokio::{sync::watch, time::sleep};
 use tokio_util::sync::CancellationToken;
 
@@ -23,32 +25,38 @@ pub(crate) struct Destinations {
     pub(crate) configured: Option<Arc<Mailer>>,
     /// Also trusts the public authorities, for the mail server of the Settings page.
     pub(crate) outside_tls: Tls,
+    /// Those of the state file; none until that is read.
+    pub(crate) remembered: watch::Sender<Option<KnownReceivers>>,
     /// None until the database has answered.
-    pub(crate) stored: watch::Sender<Option<StoredDestinations>>,
-}
-
-/// The destinations of the Settings page, with their secrets.
-#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct StoredDestinations {
-    pub(crate) mail_server: Option<MailServer>,
-    /// Only those that get problems.
-    pub(crate) channels: Vec<UsualChannel>,
+    pub(crate) stored: watch::Sender<Option<KnownReceivers>>,
 }
 
 impl Destinations {
+    pub(crate) fn new(configured: Option<Mailer>, outside_tls: Tls) -> Self {
+        let configured = configured.map(Arc::new);
+        Self { configured, outside_tls, remembered: watch::Sender::default(), stored: watch::Sender::default() }
+    }
+
+    /// Returns the receivers of the database, or those of the state file until the database has answered.
+    pub(crate) fn known(&self) -> KnownReceivers {
+        let stored = self.stored.borrow().clone();
+        stored.or_else(|| self.remembered.borrow().clone()).unwrap_or_default()
+    }
+
     /// Follows the Settings page, until `shutdown`.
     pub(crate) async fn follow(self, database: Store, shutdown: CancellationToken) {
         let work = async {
+            // The sender is in `self`, so the wait cannot fail.
+            let _ = self.remembered.subscribe().wait_for(Option::is_some).await;
             loop {
-                match StoredDestinations::read(&database).await {
-                    Ok(read) => self.replace(read),
-                    Err(error) => tracing::debug!(%error, "cannot read the mail server and the channels"),
+                if let Err(error) = self.read(&database).await {
+                    tracing::debug!(%error, "cannot read the mail server and the channels");
                 }
                 sleep(EVERY).await;
                 database.rest().await;
             }
         };
-        shutdown.run_until_cancelled(work).await;
+        shutdown.run_until_cancelled(Box::pin(work)).await;
     }
 
     /// Returns the client of the mail server that counts; none if there is no server.
@@ -67,18 +75,20 @@ impl Destinations {
         receivers
     }
 
-    fn replace(&self, read: StoredDestinations) {
-        if self.stored.borrow().as_ref() != Some(&read) {
-            self.stored.send_replace(Some(read));
-        }
-    }
-}
-
-impl StoredDestinations {
-    async fn read(database: &Store) -> Result<Self, DatabaseError> {
-        let mail_server = database.preference(MailServer::NAME).await?;
-        let mut channels = database.usual_channels().await?;
+    async fn read(&self, database: &Store) -> Result<(), DatabaseError> {
+        let ReceiverSettings { mail_server, mut channels, revision } = database.receiver_settings().await?;
         channels.retain(|channel| channel.problems);
-        Ok(Self { mail_server, channels })
+
+        let mut known = self.known();
+        known.follow(StoredDestinations { mail_server, channels }, revision);
+        let lacks_revision = known.revision.is_none() && !known.destinations.is_empty();
+        if self.stored.borrow().as_ref() != Some(&known) {
+            self.stored.send_replace(Some(known));
+        }
+
+        if lacks_revision {
+            database.begin_receiver_revisions().await?;
+        }
+        Ok(())
     }
 }

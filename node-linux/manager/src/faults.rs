@@ -6,7 +6,7 @@
 //! - `disk`: finds a disk with little free space.
 //! - `route_errors`: the faults of the ways by which notices leave.
 //! - `reporter`: sends the notices that are due. `delivery` brings them to each receiver.
-//! - `memory`: keeps the destinations and the reported faults through a restart, in `state_file`.
+//! - `memory`: keeps the receivers, the reported faults and the waiting notices through a restart, in `state_file`.
 
 mod delivery;
 mod disk;
@@ -83,15 +83,15 @@ impl FaultWatch {
                 FaultLog::new(config.mail.fault_after).with_scrapers(config.manager.scrapers.len()),
             ),
             sources: watch::Sender::default(),
-            destinations: Destinations {
-                configured: mailer.map(Arc::new),
-                outside_tls,
-                stored: watch::Sender::default(),
-            },
+            destinations: Destinations::new(mailer, outside_tls),
             route_errors: RouteErrors::default(),
             disk_fault: watch::Sender::default(),
             mail_error: watch::Sender::default(),
         };
+
+        if config.monitor.url.is_some() {
+            watch.route_errors.mark_untried(Route::Monitor);
+        }
 
         let observer = Observer::new(watch.clone(), config, health.clone(), client.clone(), tls.expiries());
         tasks.spawn(observer.run(stop.clone()).map(Ok));

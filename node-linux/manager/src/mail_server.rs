@@ -52,8 +52,10 @@ impl MailServers {
     /// Returns the stored server, or that there is none, as soon as that differs from what is `known`.
     async fn other_than(&self, known: Option<&Option<MailServer>>) -> Option<MailServer> {
         let mut stored = self.destinations.stored.subscribe();
-        let other = stored.wait_for(|stored| stored.as_ref().is_some_and(|it| Some(&it.mail_server) != known)).await;
+        let other = stored
+            .wait_for(|stored| stored.as_ref().is_some_and(|it| Some(&it.destinations.mail_server) != known))
+            .await;
         // The sender is in `self`, so the wait cannot fail.
-        other.ok()?.as_ref()?.mail_server.clone()
+        other.ok()?.as_ref()?.destinations.mail_server.clone()
     }
 }

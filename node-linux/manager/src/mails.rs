@@ -99,8 +99,12 @@ enum PauseReason {
 impl Mails {
     /// Sends mails until `shutdown`, and finishes the current one.
     pub(crate) async fn run(self, shutdown: CancellationToken) {
-        // The mail server counts as available until an attempt fails.
-        self.health.up();
+        // The mail server counts as available until an attempt fails, which may have been before a restart.
+        match shutdown.run_until_cancelled(timeout(DATABASE_TIMEOUT, self.database.delayed_mail_error())).await {
+            Some(Ok(Ok(Some(error)))) => self.health.down(error),
+            _ => self.health.up(),
+        }
+
         let mut backoff = Backoff::new(EVERY, EVERY_MAX);
         while !shutdown.is_cancelled() {
             let pause = tokio::select! {

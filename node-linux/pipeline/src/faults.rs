@@ -6,7 +6,7 @@
 //! Web nodes fetch its faults for their pages. The faults of managers and replicas are the leader's to find, and their
 //! notices wait in the outbox.
 //!
-//! - `findings`, `writes`, `members`, `failovers`, `replicas`, `rollback`: say which faults are there.
+//! - `findings`, `writes`, `members`, `failovers`, `replicas`, `rollback`, `receivers`: say which faults are there.
 //! - `subject`: what can fail, and how long each kind of fault may last without a notice.
 //! - `log`: decides when a fault has lasted, when it has ended, and which notice is due. `repeats` counts short failures.
 //! - `reporter`, `web_watch`: the cycles of a manager and of a web node, which send and remember the notices.
@@ -17,6 +17,7 @@ mod failovers;
 mod findings;
 mod log;
 mod members;
+mod receivers;
 mod repeats;
 pub mod replicas;
 mod reporter;
@@ -40,6 +41,7 @@ pub use self::{
     findings::Findings,
     log::{Event, FaultLog, MailedFault, News},
     members::ClusterHealth,
+    receivers::{KnownReceivers, StoredDestinations},
     reporter::{Outlet, Reporter, ReporterIo, SharedLog},
     subject::Subject,
     web_watch::{WebIo, WebWatch},

@@ -72,7 +72,7 @@ impl General {
 
 impl MailServer {
     /// The key under which the database stores these settings.
-    pub const NAME: &str = "mail";
+    pub const NAME: &str = symphony_store::MAIL_SERVER;
 
     /// Checks the values, and takes the password of `before` for the placeholder. The error is the reason in words.
     pub fn checked(mut self, before: Option<Self>) -> Result<Self, String> {

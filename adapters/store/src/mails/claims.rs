@@ -230,8 +230,15 @@ impl Store {
 
     /// Returns whether a mail waits for another attempt.
     pub async fn has_delayed_mails(&self) -> Result<bool, DatabaseError> {
-        let delayed = "SELECT id FROM mails WHERE state = 'waiting' AND attempts > 0 AND webhook IS NULL LIMIT 1";
-        Ok(!self.read(delayed, &[]).await?.is_empty())
+        Ok(self.delayed_mail_error().await?.is_some())
+    }
+
+    /// Returns why an attempt has failed for a mail that still waits.
+    pub async fn delayed_mail_error(&self) -> Result<Option<String>, DatabaseError> {
+        let delayed = "
+            SELECT COALESCE(last_error, '') FROM mails
+            WHERE state = 'waiting' AND attempts > 0 AND webhook IS NULL LIMIT 1";
+        self.read(delayed, &[]).await?.value()
     }
 
     /// Runs [`CLAIM`] or [`CLAIM_REQUESTS`].

@@ -1,17 +1,18 @@
 //! Brings notices about faults to the mail server and to each channel. They bypass the outbox, because the database may
 //! be the fault.
 //!
-//! A notice has left when one receiver has it. It then waits in memory for the receivers that have failed, in its order.
+//! A notice has left when one receiver has it. It then waits for the receivers that have failed, in its order.
 
 use std::{collections::VecDeque, time::Duration};
 
 use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
 use symphony_model::{
-    alert::{Destination, Notice, Recipients},
+    alert::{Destination, Message, Notice, Recipients},
     records::MailText,
 };
 use symphony_notify::webhook::{WebhookClient, WebhookError};
-use symphony_pipeline::faults::{Outlet, wording};
+use symphony_pipeline::faults::{Outlet, StoredDestinations, wording};
 use symphony_protocols::{
     backoff::Backoff,
     smtp::{MailError, OutgoingMail},
@@ -20,7 +21,7 @@ use symphony_protocols::{
 use tokio::time::Instant;
 
 use super::{FaultWatch, Route};
-use crate::{destinations::StoredDestinations, mails};
+use crate::mails;
 
 /// Backoff between attempts to reach a receiver.
 const RETRY_MIN: Duration = Duration::from_secs(5);
@@ -32,6 +33,23 @@ const WAITING_MAX: usize = 20;
 pub(super) struct Delivery {
     sender: Sender,
     lanes: Vec<Lane>,
+}
+
+/// The notices that a failed receiver lacks, as the state file keeps them. A restart thus ends no fault of that receiver.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct WaitingNotices {
+    receiver: Recipients,
+    /// The error of the latest attempt.
+    error: Option<String>,
+    /// The oldest first.
+    notices: Vec<WaitingNotice>,
+}
+
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct WaitingNotice {
+    subject: String,
+    body: String,
+    message: Message,
 }
 
 struct Sender {
@@ -94,6 +112,30 @@ impl Delivery {
             self.lanes.iter_mut().for_each(Lane::end_failure);
         }
         self.sender.stored = stored;
+        self.report_errors();
+    }
+
+    /// Returns the notices that wait for each receiver.
+    pub(super) fn waiting(&self) -> Vec<WaitingNotices> {
+        let stored =
+            |Notice { text, message, .. }: Notice| WaitingNotice { subject: text.subject, body: text.body, message };
+        let of_lane = |lane: &Lane| WaitingNotices {
+            receiver: lane.receiver.clone(),
+            error: lane.failure.as_ref().map(|failure| failure.error.clone()),
+            notices: lane.waiting.iter().cloned().map(stored).collect(),
+        };
+        self.lanes.iter().filter(|lane| !lane.waiting.is_empty()).map(of_lane).collect()
+    }
+
+    /// Takes over the notices that have waited before a restart. They are tried at once.
+    pub(super) fn restore(&mut self, waiting: Vec<WaitingNotices>) {
+        for WaitingNotices { receiver, error, notices } in waiting {
+            let Some(lane) = self.lanes.iter_mut().find(|lane| lane.receiver == receiver) else { continue };
+            lane.failure = error.map(|error| Failure { error, retry_at: Instant::now() });
+            for WaitingNotice { subject, body, message } in notices {
+                lane.keep(Notice { text: MailText { subject, body }, html: None, message });
+            }
+        }
         self.report_errors();
     }
 
@@ -228,6 +270,7 @@ mod tests {
 
     use axum::{Router, http::StatusCode, routing::post};
     use serde_json::{Value, json};
+    use symphony_pipeline::faults::{FaultLog, Observation, Subject};
     use tokio::{net::TcpListener, sync::watch};
 
     use super::*;
@@ -262,30 +305,61 @@ mod tests {
         delivery.send(Some(&wording::from_mail(text, None))).await
     }
 
-    #[tokio::test]
-    async fn a_failed_receiver_gets_its_notices_later_and_in_order_except_those_that_it_refuses() {
-        let [good, failing] = [Phone::default(), Phone::default()];
-        let channels = serde_json::from_value(json!([good.start("a").await, failing.start("b").await])).unwrap();
+    /// Returns the delivery of a manager that has just started.
+    fn start(channels: &Value) -> Delivery {
         let tls = Tls::new(None).unwrap();
         let watch = FaultWatch {
-            log: watch::Sender::new(symphony_pipeline::faults::FaultLog::new(Duration::ZERO)),
+            log: watch::Sender::new(FaultLog::new(Duration::ZERO)),
             sources: watch::Sender::default(),
-            destinations: Destinations { configured: None, outside_tls: tls.clone(), stored: watch::Sender::default() },
+            destinations: Destinations::new(None, tls.clone()),
             route_errors: RouteErrors::default(),
             disk_fault: watch::Sender::default(),
             mail_error: watch::Sender::default(),
         };
-        let mut delivery = Delivery::new(watch.clone(), tls);
+        let mut delivery = Delivery::new(watch, tls);
+        let channels = serde_json::from_value(channels.clone()).unwrap();
         delivery.set_destinations(StoredDestinations { mail_server: None, channels });
+        delivery
+    }
+
+    fn has_failed_channel(delivery: &Delivery) -> bool {
+        let mut observation = Observation::default();
+        delivery.sender.watch.route_errors.add_to(&mut observation, 0);
+        observation.has(Subject::Channel)
+    }
+
+    #[tokio::test]
+    async fn a_failed_receiver_gets_its_notices_later_and_in_order_except_those_that_it_refuses() {
+        let [good, failing] = [Phone::default(), Phone::default()];
+        let mut delivery = start(&json!([good.start("a").await, failing.start("b").await]));
 
         *failing.statuses.lock().unwrap() = vec![("first", 503)];
         assert!(send(&mut delivery, "first").await && send(&mut delivery, "second").await);
-        assert_eq!(watch.route_errors.faults(0).len(), 1);
+        assert!(has_failed_channel(&delivery));
 
         *failing.statuses.lock().unwrap() = vec![("second", 400)];
         assert!(send(&mut delivery, "third").await);
         assert_eq!(*good.titles.lock().unwrap(), ["first", "second", "third"]);
         assert_eq!(*failing.titles.lock().unwrap(), ["first", "third"]);
-        assert_eq!(watch.route_errors.faults(0), []);
+        assert!(!has_failed_channel(&delivery));
+    }
+
+    #[tokio::test]
+    async fn a_restart_keeps_the_fault_of_a_receiver_and_its_notices() {
+        let [good, failing] = [Phone::default(), Phone::default()];
+        let channels = json!([good.start("a").await, failing.start("b").await]);
+        let mut delivery = start(&channels);
+        *failing.statuses.lock().unwrap() = vec![("first", 503)];
+        assert!(send(&mut delivery, "first").await);
+
+        let file = serde_json::to_string(&delivery.waiting()).unwrap();
+        let mut delivery = start(&channels);
+        delivery.restore(serde_json::from_str(&file).unwrap());
+        assert!(has_failed_channel(&delivery));
+
+        failing.statuses.lock().unwrap().clear();
+        delivery.send(None).await;
+        assert_eq!([&good, &failing].map(|phone| phone.titles.lock().unwrap().clone()), [["first"]; 2].map(Vec::from));
+        assert!(!has_failed_channel(&delivery) && delivery.waiting().is_empty());
     }
 }

@@ -87,7 +87,7 @@ impl Observer {
                         Observation::without_database(&self.health.error_of(DATABASE).unwrap_or_default(), now_ms())
                     }
                 };
-                observation.faults.extend(self.watch.route_errors.faults(now_ms()));
+                self.watch.route_errors.add_to(&mut observation, now_ms());
                 observation.faults.extend(self.watch.disk_fault.borrow().clone());
 
                 let step = observed_at.elapsed();
@@ -124,7 +124,8 @@ impl Observer {
         recent.rollback = rollback.unwrap_or(recent.rollback);
         let rollback = recent.rollback.and_then(|rollback| Fault::from_rollback(rollback, now_ms()));
         let failovers = recent.history.fault(self.fault_after, now_ms());
-        let others = seconds.into_iter().chain(failovers).chain(rollback).collect();
+        let receivers = self.watch.destinations.known().fault(now_ms());
+        let others = seconds.into_iter().chain(failovers).chain(rollback).chain(receivers).collect();
 
         let mut unwatched = unwatched.clone();
         if has_failed_upload {

@@ -47,25 +47,31 @@ impl Reporting {
         let mut settings = self.watch.destinations.stored.subscribe();
         let mut reporter = self.restore().await;
         loop {
-            self.delivery.set_destinations(self.memory.destinations());
+            self.delivery.set_destinations(self.watch.destinations.known().destinations);
             tokio::select! {
                 () = Box::pin(reporter.run_cycle(&mut self)) => {}
                 () = mails::drained(&shutdown) => return,
             }
-            self.memory.save(reporter.unsaved()).await;
+            self.memory.save(reporter.unsaved(), self.delivery.waiting()).await;
 
             // New settings are saved at once, because the machine may fail before the next observation.
             tokio::select! {
-                () = shutdown.cancelled() => return,
+                () = shutdown.cancelled() => break,
                 _ = observations.changed() => {}
                 _ = settings.changed() => {}
             }
         }
+
+        self.memory.expire_known_change();
+        self.memory.save(reporter.unsaved(), self.delivery.waiting()).await;
     }
 
     /// Takes over what the state file has from the manager's previous run.
     async fn restore(&mut self) -> Reporter {
         let state = self.memory.read_file().await;
+        self.delivery.set_destinations(state.destinations);
+        self.delivery.restore(state.waiting);
+
         let name = random_secret().unwrap_or_else(|_| now_ms().to_string());
         Reporter::new(self.watch.log.clone(), name, self.public_url.clone(), state.unsaved_faults)
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use symphony_pipeline::faults::{Fault, Subject};
+use symphony_pipeline::faults::{Fault, Observation, Subject};
 use tokio::sync::watch;
 
 /// A way that can fail.
@@ -16,24 +16,42 @@ pub(crate) enum Route {
     StateFile,
 }
 
-/// The latest error of each way that fails. Clones share them.
+/// The ways that fail, or may fail. Clones share them.
 #[derive(Clone, Default)]
-pub(crate) struct RouteErrors(watch::Sender<BTreeMap<Route, String>>);
+pub(crate) struct RouteErrors(watch::Sender<BTreeMap<Route, RouteState>>);
+
+#[derive(PartialEq, Eq)]
+enum RouteState {
+    /// This run of the manager has made no attempt yet, so a fault from before its restart may still be there.
+    Untried,
+    /// With the latest error.
+    Failed(String),
+}
 
 impl RouteErrors {
-    /// Notes the result of the latest attempt, and logs a new error.
-    pub(crate) fn set(&self, route: Route, error: Option<String>) {
-        if let Some(error) = error.as_ref().filter(|error| self.0.borrow().get(&route) != Some(error)) {
-            tracing::warn!(?route, error, "a way to the owner fails");
-        }
-        self.0.send_modify(|errors| match error {
-            Some(error) => drop(errors.insert(route, error)),
-            None => drop(errors.remove(&route)),
-        });
+    /// Keeps an earlier fault of a way from ending before the first attempt.
+    pub(super) fn mark_untried(&self, route: Route) {
+        self.0.send_modify(|states| drop(states.insert(route, RouteState::Untried)));
     }
 
-    pub(super) fn faults(&self, now_ms: i64) -> Vec<Fault> {
-        self.0.borrow().iter().map(|(route, error)| route.fault(error, now_ms)).collect()
+    /// Notes the result of the latest attempt, and logs a new error.
+    pub(crate) fn set(&self, route: Route, error: Option<String>) {
+        let Some(error) = error else { return self.0.send_modify(|states| drop(states.remove(&route))) };
+        let state = RouteState::Failed(error.clone());
+        if self.0.borrow().get(&route) != Some(&state) {
+            tracing::warn!(?route, error, "a way to the owner fails");
+        }
+        self.0.send_modify(|states| drop(states.insert(route, state)));
+    }
+
+    /// Adds a fault for each way that fails.
+    pub(super) fn add_to(&self, observation: &mut Observation, now_ms: i64) {
+        for (route, state) in &*self.0.borrow() {
+            match state {
+                RouteState::Untried => observation.unknown.push(route.subject()),
+                RouteState::Failed(error) => observation.faults.push(route.fault(error, now_ms)),
+            }
+        }
     }
 }
 
@@ -54,7 +72,34 @@ impl Route {
                  starts while the database is down knows only the mail server of `[mail]`.",
             ),
         };
-        let subject = if self == Self::Channel { Subject::Channel } else { Subject::Setup };
-        Fault::new(id, subject, title, error, remedy, now_ms)
+        Fault::new(id, self.subject(), title, error, remedy, now_ms)
+    }
+
+    fn subject(self) -> Subject {
+        match self {
+            Self::Channel => Subject::Channel,
+            Self::Monitor | Self::StateFile => Subject::Setup,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_monitor_is_neither_well_nor_failed_before_its_first_request() {
+        let errors = RouteErrors::default();
+        let observe = || {
+            let mut observation = Observation::default();
+            errors.add_to(&mut observation, 0);
+            (observation.faults.len(), observation.unknown)
+        };
+        errors.mark_untried(Route::Monitor);
+        assert_eq!(observe(), (0, vec![Subject::Setup]));
+        errors.set(Route::Monitor, Some("no answer".into()));
+        assert_eq!(observe(), (1, Vec::new()));
+        errors.set(Route::Monitor, None);
+        assert_eq!(observe(), (0, Vec::new()));
     }
 }

@@ -1,4 +1,4 @@
-//! The file `manager.state`: what a manager needs to report a database that does not answer after a restart.
+//! The file `manager.state`: what a manager needs to report a database that is away or lost after a restart.
 //!
 //! It has the password of the mail server and the URLs of channels, so only its owner can read it. Managers may share it.
 
@@ -11,10 +11,15 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
-use symphony_pipeline::{access::random_secret, faults::MailedFault, stages::within};
+use symphony_pipeline::{
+    access::random_secret,
+    faults::{MailedFault, StoredDestinations},
+    stages::within,
+};
+use symphony_store::ChangeMark;
 use tokio::task::spawn_blocking;
 
-use crate::destinations::StoredDestinations;
+use super::delivery::WaitingNotices;
 
 /// The format that this release writes.
 const FORMAT: u32 = 1;
@@ -26,6 +31,15 @@ pub(super) struct State {
     pub(super) destinations: StoredDestinations,
     /// The reported faults, while the database does not have them.
     pub(super) unsaved_faults: Vec<MailedFault>,
+    /// The revision of the destinations. Release 0.2.5 lacks this and the following members, and ignores them.
+    #[serde(default)]
+    pub(super) revision: Option<i64>,
+    /// A recent change in the database.
+    #[serde(default)]
+    pub(super) known_change: Option<ChangeMark>,
+    /// The notices that a failed receiver lacks.
+    #[serde(default)]
+    pub(super) waiting: Vec<WaitingNotices>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -119,7 +133,7 @@ mod tests {
         let server = json!({"host": "a.example", "user": "me", "password": "secret", "to": ["me@a.example"]});
         let destinations =
             StoredDestinations { mail_server: serde_json::from_value(server).unwrap(), channels: Vec::new() };
-        State { destinations, unsaved_faults: Vec::new() }
+        State { destinations, ..State::default() }
     }
 
     async fn open(path: &Path) -> StateFile {

@@ -71,6 +71,7 @@ impl Reader {
                 Subject::Other => Some(NEEDS_LOGIN),
                 Subject::Database
                 | Subject::Rollback
+                | Subject::Receivers
                 | Subject::Leader
                 | Subject::Queue
                 | Subject::Disk

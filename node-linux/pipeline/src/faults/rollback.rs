@@ -4,10 +4,10 @@ use symphony_store::Rollback;
 
 use super::{Fault, Subject, wording::format_time};
 
-const REMEDY: &str = "Let your publishers send the records of that time again, and repeat what you have changed in the \
-                      pages. Sites are repaired by their next run, and files that are still on the FTP server are \
-                      fetched again. A synchronous standby prevents such a loss at a failover. This problem ends after \
-                      a day.";
+const REMEDY: &str = "If you have a later backup, stop the roles and restore it with `symphony restore`. Then let your \
+                      publishers send the missing records again, and repeat what you have changed in the pages. Sites \
+                      are repaired by their next run, and files that are still on the FTP server are fetched again. A \
+                      synchronous standby prevents such a loss at a failover. This problem ends after a day.";
 
 impl Fault {
     /// Returns the fault of a loss, unless that is old at `now_ms`.
@@ -19,8 +19,8 @@ impl Fault {
         let Rollback { found_at_ms, kept_until_ms, lost_until_ms } = rollback;
         let start = kept_until_ms.map(|at_ms| format!("from {} ", format_time(at_ms))).unwrap_or_default();
         let cause = format!(
-            "The database has gone back, as after a failover to an asynchronous standby, or a restore. It has lost \
-             confirmed changes {start}until at least {}.",
+            "The database has gone back, as after a failover to an asynchronous standby, a restore, or the loss of its \
+             disk. It has lost confirmed changes {start}until at least {}.",
             format_time(lost_until_ms)
         );
         // A second loss within the day has another id, and so gets its own notice.

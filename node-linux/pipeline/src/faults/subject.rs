@@ -13,6 +13,8 @@ pub enum Subject {
     Database,
     /// The database has lost changes that it had confirmed.
     Rollback,
+    /// The database has lost the mail server and the channels of the Settings page.
+    Receivers,
     /// No node leads, or the leader accepts no writes.
     Leader,
     /// The message queue.
@@ -72,7 +74,7 @@ impl Subject {
     pub(super) fn patience(self) -> Patience {
         use Subject::*;
         match self {
-            Rollback | Disk | Failovers | Certificate | Letters | Publisher => Patience::Short,
+            Rollback | Receivers | Disk | Failovers | Certificate | Letters | Publisher => Patience::Short,
             Database | Queue | Manager | Scraper => Patience::LongAtStart,
             Leader | Files | Mails | Channel | Setup | Member | ManagerReplica | ScraperReplica | Other => {
                 Patience::Usual
@@ -90,7 +92,7 @@ impl Subject {
             // The ways to the owner are retried, and a mail server that greylists refuses every first attempt.
             Mails | Channel | Setup => false,
             // These have their notice at the first failure.
-            Rollback | Disk | Failovers | Certificate | Letters | Publisher => false,
+            Rollback | Receivers | Disk | Failovers | Certificate | Letters | Publisher => false,
         }
     }
 
@@ -100,8 +102,8 @@ impl Subject {
         match self {
             // Lost changes stay lost when their problem expires.
             Rollback => false,
-            Database | Leader | Queue | Disk | Manager | Scraper | Files | Mails | Channel | Setup | Failovers
-            | Member | ManagerReplica | ScraperReplica | Certificate | Letters | Publisher | Other => true,
+            Database | Receivers | Leader | Queue | Disk | Manager | Scraper | Files | Mails | Channel | Setup
+            | Failovers | Member | ManagerReplica | ScraperReplica | Certificate | Letters | Publisher | Other => true,
         }
     }
 
@@ -110,8 +112,8 @@ impl Subject {
         use Subject::*;
         match self {
             Database | Disk | Channel | Setup => true,
-            Rollback | Leader | Queue | Manager | Scraper | Files | Mails | Failovers | Member | ManagerReplica
-            | ScraperReplica | Certificate | Letters | Publisher | Other => false,
+            Rollback | Receivers | Leader | Queue | Manager | Scraper | Files | Mails | Failovers | Member
+            | ManagerReplica | ScraperReplica | Certificate | Letters | Publisher | Other => false,
         }
     }
 }

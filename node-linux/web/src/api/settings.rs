@@ -151,7 +151,7 @@ async fn set_mail(State(web): State<WebState>, JsonBody(server): JsonBody<MailSe
     let failed = |error| failure::write_failed(&web, &fence, &error);
     let before = web.database.preference(MailServer::NAME).await.map_err(failed)?;
     let server = server.checked(before).map_err(Problem::unprocessable)?;
-    web.database.set_preference(&fence, MailServer::NAME, &server).await.map_err(failed)?;
+    web.database.set_mail_server(&fence, Some(&server)).await.map_err(failed)?;
     // Mails that the former server has not taken would wait for up to an hour.
     web.database.hurry_mails(&fence).await.map_err(failed)?;
     Ok(StatusCode::NO_CONTENT)
@@ -159,7 +159,7 @@ async fn set_mail(State(web): State<WebState>, JsonBody(server): JsonBody<MailSe
 
 async fn remove_mail(State(web): State<WebState>) -> Result<StatusCode, Problem> {
     let fence = authority::leading(&web.leadership.current())?;
-    let removed = web.database.remove_preference(&fence, MailServer::NAME).await;
+    let removed = web.database.set_mail_server(&fence, None::<&MailServer>).await;
     removed.map(|()| StatusCode::NO_CONTENT).map_err(|error| failure::write_failed(&web, &fence, &error))
 }
 

@@ -42,7 +42,7 @@ pub(super) fn merge_mail_server(faults: &mut Vec<ProblemEntry>, stored: &mut [Pr
 fn is_beside_stages(subject: Subject) -> bool {
     use Subject::*;
     match subject {
-        Rollback | Disk | Failovers | Member | ManagerReplica | ScraperReplica | Certificate => true,
+        Rollback | Receivers | Disk | Failovers | Member | ManagerReplica | ScraperReplica | Certificate => true,
         // These mark a stage.
         Database | Leader | Queue | Manager | Scraper | Files | Mails | Letters => false,
         // Only the Problems page has these.
@@ -56,6 +56,7 @@ fn page(subject: Subject) -> &'static str {
     match subject {
         Member | Leader | Failovers | Certificate => "/app/cluster",
         Channel => "/app/settings#channels",
+        Receivers => "/app/settings",
         Publisher | Rollback => "/app/items",
         Database | Queue | Disk | Manager | Scraper | Files | Mails | Setup | ManagerReplica | ScraperReplica
         | Letters | Other => "/app/pipeline",
