@@ -165,6 +165,8 @@ services:
     <<: *container
     image: ${POSTGRES_IMAGE:-postgres:17.11}
     user: "999:999"
+    # As the first process, PostgreSQL would adopt orphans such as those of `exec`, and take their failure for a crash.
+    init: true
     # Through bash, the mode of the script does not matter.
     entrypoint: [bash, /etc/postgresql/start.sh]
     command: [postgres, -c, hba_file=/etc/postgresql/pg_hba.conf, -c, listen_addresses=*, -c, ssl=on,
