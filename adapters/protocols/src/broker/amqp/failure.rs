@@ -8,7 +8,8 @@ const LOGIN_REMEDY: &str = "Correct user and password in `broker.url`. The user 
                             login has worked before, RabbitMQ may have had a full disk: free space, copy its volume, \
                             and restart it, as \"A broken RabbitMQ\" in docs/troubleshooting.md shows.";
 
-const VHOST_REMEDY: &str = "Correct the virtual host in `broker.url`, or give the account permissions in it.";
+const VHOST_REMEDY: &str = "Correct the virtual host in `broker.url`, or give the account permissions in it. If the \
+                            cause names a limit of connections, raise that limit.";
 
 const QUEUE_REMEDY: &str = "In a cluster, start the nodes of RabbitMQ that are missing. Otherwise a full disk may have \
                             damaged the queue: free space, copy RabbitMQ's volume, and restart it. Deleting the queue \

@@ -77,7 +77,14 @@ impl RequestQueue<'_> {
     /// Returns whether the queue is the classic one that Symphony declares. One with other arguments is the operator's,
     /// and is used as it is.
     async fn is_own_classic(self, connection: &OpenConnection) -> lapin::Result<bool> {
-        match self.declare(connection, QueueKind::Classic).await {
+        // With relaxed checks, the default of Amazon MQ, a quorum queue also accepts a declaration as classic. No classic
+        // queue accepts one as quorum.
+        Ok(!self.accepts(connection, QueueKind::Quorum).await? && self.accepts(connection, QueueKind::Classic).await?)
+    }
+
+    /// Returns whether the existing queue accepts a declaration with this type.
+    async fn accepts(self, connection: &OpenConnection, kind: QueueKind) -> lapin::Result<bool> {
+        match self.declare(connection, kind).await {
             Err(error) if matches!(code(&error), Some(PRECONDITION_FAILED | ACCESS_REFUSED)) => Ok(false),
             declared => declared.map(|()| true),
         }
