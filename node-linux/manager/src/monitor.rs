@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use symphony_config::Secret;
 use symphony_notify::webhook::{WebhookClient, WebhookError};
 use symphony_pipeline::storing::blocks_storing;
-use symphony_protocols::tls::Tls;
+use symphony_protocols::{backoff::Backoff, tls::Tls};
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
@@ -14,7 +14,8 @@ use crate::{
     faults::{Route, RouteErrors},
 };
 
-/// Longest wait after a cycle without a successful request, so that a failover does not cost a whole interval.
+/// Wait after a cycle without a successful request, so that a failover or a lost request does not cost a whole interval.
+/// It grows while requests keep failing.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 
 pub(crate) struct Monitor {
@@ -29,15 +30,24 @@ impl Monitor {
     /// Runs until `shutdown`.
     pub(crate) async fn run(self, shutdown: CancellationToken) {
         let work = async {
+            let mut retry = Backoff::new(self.every.min(RETRY_AFTER), self.every);
             loop {
                 let began_at = Instant::now();
                 if !self.can_store().await {
                     sleep(self.every.min(RETRY_AFTER)).await;
                     continue;
                 }
+
                 let error = self.request().await.err().map(|error| error.to_string());
+                let next_at = match error {
+                    Some(_) => Instant::now() + retry.next_wait(),
+                    None => {
+                        retry.reset();
+                        began_at + self.every
+                    }
+                };
                 self.errors.set(Route::Monitor, error);
-                sleep_until(began_at + self.every).await;
+                sleep_until(next_at).await;
             }
         };
         shutdown.run_until_cancelled(Box::pin(work)).await;

@@ -24,13 +24,16 @@ const RESPONSE_SIZE_MAX: usize = 16 << 10;
 const SLACK_OUTAGES: [&str; 6] =
     ["fatal_error", "internal_error", "rate_limited", "ratelimited", "request_timeout", "service_unavailable"];
 
+/// The reply of healthchecks.io, with the status 200, to the URL of a check that does not exist.
+const UNKNOWN_CHECK: &str = "OK (not found)";
+
 /// Why a receiver did not take a request. It never shows the URL, whose path is often a secret.
 #[derive(Debug, Error)]
 pub enum WebhookError {
     /// Another attempt may succeed.
     #[error("{receiver} is not available: {reason}")]
     Temporary {
-        /// The service, or "the webhook".
+        /// The service, "the webhook" or "the monitor".
         receiver: &'static str,
         /// The error, or the status of the response.
         reason: String,
@@ -40,7 +43,7 @@ pub enum WebhookError {
     /// The receiver would refuse it again.
     #[error("{receiver} answers {response}: check the URL and the receiver")]
     Refused {
-        /// The service, or "the webhook".
+        /// The service, "the webhook" or "the monitor".
         receiver: &'static str,
         /// The status of the refusal, if it has one.
         status: Option<StatusCode>,
@@ -49,11 +52,21 @@ pub enum WebhookError {
     },
 }
 
-/// The service of a receiver, unless it is a webhook, and the secrets that no error may repeat.
+/// The kind of a receiver, and the secrets that no error may repeat.
 #[derive(Clone, Copy)]
 pub(crate) struct Receiver<'a> {
-    pub(crate) service: Option<Service>,
+    pub(crate) kind: ReceiverKind,
     pub(crate) secrets: &'a [String],
+}
+
+/// What answers a request.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum ReceiverKind {
+    /// The user's own program, whose status alone counts.
+    Webhook,
+    Service(Service),
+    /// The server of `monitor.url`.
+    Monitor,
 }
 
 impl Receiver<'_> {
@@ -84,15 +97,21 @@ impl Receiver<'_> {
         let is_outage = json.get("error").and_then(Value::as_str).is_some_and(|it| SLACK_OUTAGES.contains(&it));
         let later = || Err(self.temporary(format!("it answers {response}"), refusal::wait(headers, body)));
         let refused = |response| Err(WebhookError::Refused { receiver: self.name(), status: Some(status), response });
-        match (self.service, status.as_u16()) {
+        match (self.kind, status.as_u16()) {
             // With 424, a service behind the Apprise server has failed.
-            (_, 408 | 409 | 425 | 429 | 500..) | (Some(Service::Apprise), 424) => later(),
-            (Some(Service::Apprise), 204) => refused(format!("{status}, as it has no configuration for this key")),
-            (Some(Service::Slack), _) if is_outage => later(),
+            (_, 408 | 409 | 425 | 429 | 500..) | (ReceiverKind::Service(Service::Apprise), 424) => later(),
+            (ReceiverKind::Service(Service::Apprise), 204) => {
+                refused(format!("{status}, as it has no configuration for this key"))
+            }
+            (ReceiverKind::Service(Service::Slack), _) if is_outage => later(),
             _ if !status.is_success() => refused(response),
+            (ReceiverKind::Webhook, _) => Ok(json),
             // Slack's API refuses with the status 200.
-            (Some(_), _) if json.get("ok") == Some(&Value::Bool(false)) => refused(response),
-            (Some(_), _) if is_web_page(body) => refused("with a web page, such as the login of a proxy".into()),
+            _ if json.get("ok") == Some(&Value::Bool(false)) => refused(response),
+            _ if is_web_page(body) => refused("with a web page, such as the login of a proxy".into()),
+            (ReceiverKind::Monitor, _) if body.trim() == UNKNOWN_CHECK => {
+                refused(format!("{UNKNOWN_CHECK:?}, as it knows no such check"))
+            }
             _ => Ok(json),
         }
     }
@@ -104,7 +123,11 @@ impl Receiver<'_> {
     }
 
     fn name(self) -> &'static str {
-        self.service.map_or("the webhook", Service::name)
+        match self.kind {
+            ReceiverKind::Webhook => "the webhook",
+            ReceiverKind::Service(service) => service.name(),
+            ReceiverKind::Monitor => "the monitor",
+        }
     }
 
     pub(crate) fn refused(self, response: String) -> WebhookError {

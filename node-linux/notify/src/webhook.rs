@@ -17,7 +17,7 @@ use url::Url;
 
 pub use crate::receiver::{TIMEOUT, WebhookError};
 use crate::{
-    receiver::Receiver,
+    receiver::{Receiver, ReceiverKind},
     services::{self, gotify, matrix, slack},
 };
 
@@ -27,7 +27,7 @@ pub struct WebhookClient {
     rooms: matrix::Rooms,
 }
 
-const WEBHOOK: Receiver<'static> = Receiver { service: None, secrets: &[] };
+const WEBHOOK: Receiver<'static> = Receiver { kind: ReceiverKind::Webhook, secrets: &[] };
 
 impl WebhookClient {
     /// Returns a client, or why there is none.
@@ -45,7 +45,8 @@ impl WebhookClient {
             HttpTarget::Webhook(url) => secret_parts(url),
             HttpTarget::Service(destination) => destination.secrets.clone(),
         };
-        let receiver = Receiver { service: target.destination().map(|it| it.service), secrets: &secrets };
+        let kind = target.destination().map_or(ReceiverKind::Webhook, |it| ReceiverKind::Service(it.service));
+        let receiver = Receiver { kind, secrets: &secrets };
 
         let post = async {
             match target {
@@ -61,7 +62,7 @@ impl WebhookClient {
 
     /// Requests the URL of a monitor, which takes that as a sign of life.
     pub async fn call_monitor(&self, url: &str) -> Result<(), WebhookError> {
-        let receiver = Receiver { service: None, secrets: &secret_parts(url) };
+        let receiver = Receiver { kind: ReceiverKind::Monitor, secrets: &secret_parts(url) };
         receiver.send(self.client.get(url).timeout(TIMEOUT), String::new()).await.map(drop)
     }
 

@@ -73,7 +73,8 @@ fn an_answer_means_what_its_service_means_by_it() {
         (None, 200, "<html>", "sent"),
         (None, 424, "", "refused"),
     ] {
-        let receiver = Receiver { service, secrets: &[] };
+        let kind = service.map_or(ReceiverKind::Webhook, ReceiverKind::Service);
+        let receiver = Receiver { kind, secrets: &[] };
         let outcome = match receiver.judge(StatusCode::from_u16(status).unwrap(), &HeaderMap::new(), body) {
             Ok(_) => "sent",
             Err(WebhookError::Temporary { .. }) => "retried",
@@ -81,6 +82,15 @@ fn an_answer_means_what_its_service_means_by_it() {
         };
         assert_eq!(outcome, expected, "{service:?} {status} {body}");
     }
+}
+
+#[test]
+fn a_monitor_has_recorded_a_request_unless_its_answer_says_otherwise() {
+    let monitor = Receiver { kind: ReceiverKind::Monitor, secrets: &[] };
+    let has_recorded = |body| monitor.judge(StatusCode::OK, &HeaderMap::new(), body).is_ok();
+    // A check that limits the rate has recorded the request of another manager.
+    assert_eq!(["", "OK", r#"{"ok":true}"#, "OK (rate limited)"].map(has_recorded), [true; 4]);
+    assert_eq!(["OK (not found)\n", r#"{"ok":false}"#, "\n<!doctype html><title>Log in"].map(has_recorded), [false; 3]);
 }
 
 #[test]

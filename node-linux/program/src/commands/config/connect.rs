@@ -4,6 +4,7 @@ use std::{fmt::Write as _, process::ExitCode, time::Duration};
 
 use futures_util::future::join_all;
 use symphony_config::{Loaded, Role, ftp_client, mail_client};
+use symphony_notify::webhook::WebhookClient;
 use symphony_protocols::{broker, finding::Finding, ftp, smtp, tls::Tls};
 use tokio::{runtime, time::timeout};
 
@@ -22,11 +23,23 @@ enum Server {
     Database,
     Ftp,
     Mail,
+    Monitor,
 }
+
+/// The servers that the pipeline needs.
+const OF_PIPELINE: [Server; 4] = [Server::Broker, Server::Database, Server::Ftp, Server::Mail];
 
 /// Tries the servers of `role`, or else all that have settings. Fails if one has a fault.
 pub(in crate::commands) fn run(loaded: &Loaded, role: Option<Role>) -> ExitCode {
-    let servers = [Server::Broker, Server::Database, Server::Ftp, Server::Mail];
+    try_servers(loaded, role, OF_PIPELINE.into_iter().chain([Server::Monitor]))
+}
+
+/// Works like [`run`] for a cluster that is down. The monitor is left out, because it would take the request for a sign of life.
+pub(in crate::commands) fn run_without_monitor(loaded: &Loaded) -> ExitCode {
+    try_servers(loaded, None, OF_PIPELINE)
+}
+
+fn try_servers(loaded: &Loaded, role: Option<Role>, servers: impl IntoIterator<Item = Server>) -> ExitCode {
     let servers: Vec<_> = servers.into_iter().filter(|server| server.is_used(loaded, role)).collect();
     if servers.is_empty() {
         return output::print(match role {
@@ -63,12 +76,14 @@ impl Server {
             Self::Database => "database",
             Self::Ftp => "ftp",
             Self::Mail => "mail",
+            Self::Monitor => "monitor",
         }
     }
 
     fn is_used(self, loaded: &Loaded, role: Option<Role>) -> bool {
         match (self, role) {
             (Self::Mail, None | Some(Role::Manager)) => loaded.config.mail.url.is_some(),
+            (Self::Monitor, None | Some(Role::Manager)) => loaded.config.monitor.url.is_some(),
             (_, None) => loaded.origins().iter().any(|(key, ..)| key.split('.').next() == Some(self.section())),
             (_, Some(Role::Manager))
             | (Self::Database, Some(Role::Web))
@@ -94,12 +109,24 @@ impl Server {
                     Some(settings) => smtp::check::check(&settings, tls).await,
                     None => Vec::new(),
                 },
+                Self::Monitor => match &config.monitor.url {
+                    Some(url) => vec![check_monitor(url.expose(), tls).await],
+                    None => Vec::new(),
+                },
             }
         };
         timeout(TIMEOUT, Box::pin(trial)).await.unwrap_or_else(|_| {
             let reason = format!("no result within {} s", TIMEOUT.as_secs());
             vec![Finding::fault(reason, "Check the address, and that no firewall drops the connection.")]
         })
+    }
+}
+
+async fn check_monitor(url: &str, tls: &Tls) -> Finding {
+    let request = async { WebhookClient::new(tls)?.call_monitor(url).await };
+    match request.await {
+        Ok(()) => Finding::works("the monitor has taken a request"),
+        Err(error) => Finding::fault(error.to_string(), "Copy the URL of the check again into `monitor.url`."),
     }
 }
 
