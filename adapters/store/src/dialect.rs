@@ -8,6 +8,8 @@ pub(crate) struct Dialect {
     phrases: &'static [(&'static str, &'static str)],
     /// Settings of the connection that runs migrations.
     pub(crate) migration_setup: &'static str,
+    /// Shortens the waits of a migration for its tables. All other statements on a table wait behind it.
+    pub(crate) migration_patience: Option<&'static str>,
     /// Returns a row if the table `$1` exists where a migration would create it.
     pub(crate) has_table: &'static str,
     /// Adds the token of term `$1` and holder `$2` to the transaction, and locks the fence until the transaction ends.
@@ -84,6 +86,8 @@ static POSTGRES: Dialect = Dialect {
     migration_setup: "
         SET lock_timeout = '30s'; SET statement_timeout = 0; SET client_min_messages = 'warning';
         SELECT set_config(name, '0', false) FROM pg_settings WHERE name = 'transaction_timeout'",
+    // Autovacuum yields its lock only after `deadlock_timeout`, which is one second by default.
+    migration_patience: Some("SET LOCAL lock_timeout = '1500ms'"),
     has_table: "SELECT 1 FROM pg_tables WHERE schemaname = current_schema() AND tablename = $1",
     // FOR SHARE blocks promotions until the transaction ends. FOR KEY SHARE would not, because they change no key.
     take_token: "
@@ -156,6 +160,7 @@ static SQLITE: Dialect = Dialect {
         ("gen_random_uuid()", "hex(randomblob(16))"),
     ],
     migration_setup: "PRAGMA busy_timeout = 30000",
+    migration_patience: None,
     has_table: "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = $1",
     take_token: "
         INSERT INTO token (term, holder)

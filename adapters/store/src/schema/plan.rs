@@ -78,6 +78,9 @@ pub(crate) async fn run_uncommitted(connection: &mut Connection, connector: &Con
     connection.begin(connector.begin()).await?;
     // Another process may have run them meanwhile.
     let plan = Plan::read(connection, connector).await?;
+    if let Some(patience) = dialect.migration_patience {
+        connection.script(patience).await?;
+    }
     for migration in &plan.missing {
         apply(connection, migration).await?;
     }

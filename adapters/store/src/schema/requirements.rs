@@ -15,6 +15,8 @@ pub(crate) const MIGRATION_REMEDY: &str = "start one role with the URL of the ac
      tables, which needs USAGE and CREATE on the first schema of its search_path; afterwards, an account with SELECT, \
      INSERT, UPDATE and DELETE on all tables is enough";
 
+const LOCK_REMEDY: &str = "wait until the backup or the transaction that uses the table has ended";
+
 const ENCODING_REMEDY: &str =
     "use a database made by CREATE DATABASE … ENCODING 'UTF8' TEMPLATE template0; pg_dump and pg_restore move the data";
 
@@ -75,6 +77,8 @@ pub(crate) fn on_migration(error: MigrateError) -> Obstacle {
     };
     let obstacle = Obstacle::from(error);
     let remedy = match (code.as_deref(), version) {
+        // The lock is not available.
+        (Some("55P03"), _) => return obstacle.at("cannot update the schema yet").with_remedy(LOCK_REMEDY),
         // Hosted servers refuse extensions with various codes. 58P01: its file is missing. P0001: a trigger objects.
         (Some(code), Some(TEXT_INDEX_MIGRATION)) if matches!(code, "58P01" | "P0001") || !obstacle.is_temporary => {
             TEXT_INDEX_REMEDY
