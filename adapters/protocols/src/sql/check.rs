@@ -2,6 +2,7 @@
 
 pub mod postgres;
 pub mod sqlite;
+mod standby_names;
 
 use std::time::Duration;
 

@@ -3,7 +3,7 @@
 use futures_util::future::join_all;
 use sqlx::postgres::PgSslMode;
 
-use super::{fault, warning};
+use super::{fault, standby_names, warning};
 use crate::{
     finding::Finding,
     sql::{
@@ -24,18 +24,21 @@ const LOGIN: &str = "SELECT current_user::text, current_database()::text, \
 const NOT_DURABLE: &str =
     "SELECT name FROM pg_settings WHERE name IN ('fsync', 'synchronous_commit') AND setting = 'off'";
 
-/// Returns a row if commits would wait for a standby, and none is connected.
-const NO_STANDBY: &str = "SELECT 1::bigint WHERE current_setting('synchronous_standby_names') <> '' \
-                          AND current_setting('synchronous_commit') NOT IN ('off', 'local') \
-                          AND NOT EXISTS (SELECT FROM pg_stat_replication)";
+/// Returns the standbys that commits wait for, if they wait for any.
+const AWAITED_STANDBYS: &str = "SELECT current_setting('synchronous_standby_names') \
+                                WHERE current_setting('synchronous_standby_names') <> '' \
+                                AND current_setting('synchronous_commit') NOT IN ('off', 'local')";
+
+/// Returns the names of the connected standbys. Every account may read these.
+const STANDBY_NAMES: &str = "SELECT COALESCE(application_name, '') FROM pg_stat_replication";
 
 /// Returns the number of standbys that stream from this server, and how many of them confirm each commit. A logical subscriber
-/// is no standby. Most accounts see only `pid` in `pg_stat_replication`. For them, no standby counts as synchronous.
+/// and an archive of the log are no standbys. Most accounts see no states in `pg_stat_replication`. For them, no standby counts as synchronous.
 /// With `ANY`, no standby is sure to have a commit.
 const STANDBYS: &str = "SELECT COUNT(*), COUNT(*) FILTER (WHERE sync_state = 'sync') \
      FROM pg_stat_replication AS sender \
      WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE active_pid = sender.pid AND slot_type = 'logical') \
-     AND sender.state IS DISTINCT FROM 'backup'";
+     AND sender.state IS DISTINCT FROM 'backup' AND sender.application_name IS DISTINCT FROM 'pg_receivewal'";
 
 /// Returns a row if commits wait for no standby at all.
 const WAITS_FOR_NONE: &str = "SELECT 1::bigint WHERE current_setting('synchronous_standby_names') = '' \
@@ -123,12 +126,34 @@ pub async fn settings(connection: &mut Connection, findings: &mut Vec<Finding>) 
         let reason = format!("{name} is off, so a crash of the server loses commits that it has confirmed");
         findings.push(Finding::warning(reason, format!("Set {name} = on.")));
     }
-    for query in [state::COMMIT_WAITS, NO_STANDBY] {
-        // An account that may not read these views still has a working database.
-        if connection.script(query).await.is_ok_and(|answer| answer.has_rows()) {
-            findings.push(fault(state::missing_standby()));
-            break;
-        }
+    // An account that may not read these views still has a working database.
+    if let Ok(Some(absent)) = absent_standby(connection).await {
+        findings.push(fault(absent));
+    } else if connection.script(state::COMMIT_WAITS).await.is_ok_and(|answer| answer.has_rows()) {
+        findings.push(fault(state::missing_standby()));
     }
     Ok(())
+}
+
+/// Returns the obstacle of a synchronous standby that is named, but not connected under that name.
+async fn absent_standby(connection: &mut Connection) -> sqlx::Result<Option<Obstacle>> {
+    let Some((setting,)) = connection.script(AWAITED_STANDBYS).await?.all::<(String,)>()?.pop() else {
+        return Ok(None);
+    };
+    let connected = connection.script(STANDBY_NAMES).await?.all::<(String,)>()?;
+    let connected: Vec<_> = connected.iter().map(|(name,)| name.as_str()).collect();
+
+    if connected.is_empty() {
+        return Ok(Some(state::missing_standby()));
+    }
+    if standby_names::are_connected(&setting, &connected) {
+        return Ok(None);
+    }
+    let problem = format!(
+        "commits wait for a synchronous standby that is not there: synchronous_standby_names is '{setting}', but \
+         the connected standbys are called {}",
+        connected.join(", ")
+    );
+    let remedy = "start that standby, or give it this name as application_name in its primary_conninfo";
+    Ok(Some(Obstacle::temporary(problem).with_remedy(remedy)))
 }
