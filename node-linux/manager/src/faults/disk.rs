@@ -24,7 +24,8 @@ const SERVER_FOLDERS: [&str; 2] = ["/var/lib/rabbitmq", "/var/lib/postgresql"];
 const LIMIT_MIN: u64 = 400 * MB;
 const LIMIT_MAX: u64 = 4000 * MB;
 
-const REMEDY: &str = "Free some space, or enlarge the disk. `docker system df` shows what Docker takes, and `[retention]` \
+const REMEDY: &str = "Free some space, or enlarge the disk. A disk without free inodes (`df -i`) counts as full. \
+                      `docker system df` shows what Docker takes, and `[retention]` \
                       limits what Symphony keeps. A disk that fills up stops the pipeline, and can destroy the messages \
                       in RabbitMQ's queue. If this much free space is normal here, lower `manager.disk_free_min`.";
 
@@ -104,7 +105,10 @@ impl Space {
 async fn measure(folder: PathBuf) -> Option<Space> {
     let counts = spawn_blocking(move || rustix::fs::statvfs(&folder)).await.ok()?.ok()?;
     let bytes = |blocks: u64| blocks.saturating_mul(counts.f_frsize);
-    Some(Space { disk: counts.f_fsid, size: bytes(counts.f_blocks), free: bytes(counts.f_bavail) })
+    // Without a free inode, no file can be created. Some file systems, such as Btrfs, count no inodes.
+    let lacks_inodes = counts.f_files > 0 && counts.f_favail == 0;
+    let free = if lacks_inodes { 0 } else { bytes(counts.f_bavail) };
+    Some(Space { disk: counts.f_fsid, size: bytes(counts.f_blocks), free })
 }
 
 /// Formats a size such as `380 MB` or `3.2 GB`.
