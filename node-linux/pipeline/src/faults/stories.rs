@@ -1,6 +1,7 @@
-//! Seeded stories of outages, in virtual time. The oracle reads only the owner's inbox and front page.
+//! Seeded stories of outages, in virtual time. The oracle compares the owner's inbox, the front page and the answer
+//! "ready" with what was stored.
 //!
-//! `cluster` plays the parts, around the decisions of this crate.
+//! `cluster` plays the parts, around the cycles and the decisions of this crate.
 
 mod cluster;
 
@@ -9,8 +10,10 @@ use self::cluster::{Cluster, Failure, Mail, Part};
 /// Longer than any wait for a notice or for its end.
 const PHASE_S: u64 = 20 * 60;
 
-const PARTS: [Part; 9] = [
+/// The parts whose failure loses nothing.
+const PARTS: [Part; 10] = [
     Part::Database,
+    Part::Table,
     Part::Queue,
     Part::Ftp,
     Part::Web(0),
@@ -42,7 +45,7 @@ impl Dice {
     }
 
     fn cluster(&mut self) -> Cluster {
-        let mut cluster = Cluster::new(self.pick(&[1, 2]));
+        let mut cluster = Cluster::new(self.pick(&[1, 2]), self.pick(&[5, 20]));
         cluster.run(PHASE_S + self.below(5));
         cluster
     }
@@ -64,7 +67,8 @@ impl Dice {
 /// Returns the title under which the owner should learn of a part that alone has failed.
 fn title(cluster: &Cluster, part: Part) -> String {
     match part {
-        Part::Database => "Database".into(),
+        Part::Database | Part::Table => "Database".into(),
+        Part::Content => "Lost settings".into(),
         Part::Queue => "Queue".into(),
         Part::Ftp => "FTP server".into(),
         Part::Web(index) => format!("Node {}", index + 1),
@@ -163,6 +167,57 @@ fn outages_that_overlap_have_one_notice_and_one_end_each() {
             assert!(count("Leader") <= 1, "{story}");
         }
         assert_eq!(titles, [""; 0], "{story}: healthy parts are blamed");
+    }
+}
+
+/// Checks what the cluster has claimed so far against what it has stored.
+fn check_claims(cluster: &Cluster, story: &str) {
+    assert_eq!(cluster.false_claims(), [0; 0], "{story}: ready at these seconds, while records waited");
+    assert!(cluster.strays.is_empty(), "{story}: {:#?}", cluster.strays);
+
+    // Nobody can send while the only manager is away.
+    if cluster.has_overdue_record() && cluster.has_steady_manager() {
+        let count = |opening| cluster.inbox.iter().map(|mail| paragraphs(mail, opening).len()).sum::<usize>();
+        assert!(count("Problem: ") > count("Resolved: "), "{story}: records wait untold: {:#?}", cluster.inbox);
+    }
+}
+
+#[test]
+fn with_any_two_faults_the_cluster_is_ready_only_while_it_stores_and_the_owner_is_told() {
+    let parts = [&PARTS[..], &[Part::Content]].concat();
+    let pairs = parts.iter().flat_map(|first| parts.iter().map(move |second| [*first, *second]));
+    let pairs: Vec<_> = pairs.filter(|[first, second]| first != second).collect();
+    // Each pair has a story.
+    for seed in 0..seeds().max(pairs.len() as u64) {
+        let mut dice = Dice(seed);
+        let pair = pairs[seed as usize % pairs.len()];
+        // A rare record leaves the leader long without a write.
+        let mut cluster = Cluster::new(dice.pick(&[1, 2]), dice.pick(&[5, 60, 600]));
+        cluster.run(PHASE_S);
+        let failures = [dice.failure(), dice.failure()];
+        let story = format!("seed {seed}: {pair:?} are {failures:?}");
+
+        cluster.fail(pair[0], failures[0]);
+        cluster.run(dice.pick(&[0, 10, PHASE_S]));
+        cluster.fail(pair[1], failures[1]);
+        for _ in 0..2 {
+            dice.restart(&mut cluster);
+            cluster.run(PHASE_S);
+            check_claims(&cluster, &story);
+        }
+
+        cluster.repair(pair[0]);
+        cluster.run(PHASE_S);
+        check_claims(&cluster, &story);
+        if pair[1] == Part::Content {
+            let is_told = cluster.inbox.iter().any(|mail| mail.body.contains("Problem: Lost settings"));
+            assert!(is_told && cluster.front_page() == ["Lost settings"], "{story}: {:#?}", cluster.inbox);
+        }
+
+        cluster.repair(pair[1]);
+        cluster.run(PHASE_S);
+        check_claims(&cluster, &story);
+        assert!(cluster.is_ready() && cluster.front_page().is_empty(), "{story}: {:?}", cluster.front_page());
     }
 }
 

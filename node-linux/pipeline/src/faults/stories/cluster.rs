@@ -1,19 +1,22 @@
 //! A cluster in virtual time: three web nodes, one or two managers and two scrapers, with the defaults of Compose.
 
+mod io;
+mod records;
+
 use std::{collections::BTreeMap, time::Duration};
 
 use futures_util::FutureExt as _;
 use serde_json::{Value, json};
-use symphony_model::{
-    alert::Notice,
-    pipeline::{Stage, StageName},
-};
 use tokio::time::Instant;
 
-use crate::faults::{
-    Fault, FaultLog, Findings, LeaderHistory, MailClaim, MailClaims, MailGrant, MailedFault, Observation, Outlet,
-    Reporter, ReporterIo, SharedLog, Subject, WebIo, WebWatch,
-    replicas::{Replica, ReplicaRole, Roster},
+use self::{io::Seen, records::Records};
+use crate::{
+    faults::{
+        Fault, FaultLog, Findings, KnownReceivers, LeaderHistory, MailClaims, MailedFault, Observation, Reporter,
+        SharedLog, StoredDestinations, WebWatch, WriteHealth,
+        replicas::{Replica, ReplicaRole, Roster},
+    },
+    storing::StoreCheck,
 };
 
 const FAULT_AFTER: Duration = Duration::from_secs(90);
@@ -25,6 +28,10 @@ const FLAP_AWAY_S: u64 = 30;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Part {
     Database,
+    /// The table of the items, which another client locks.
+    Table,
+    /// The content of the database, which goes back to the time before the owner has entered a mail server.
+    Content,
     Queue,
     Ftp,
     Web(usize),
@@ -60,13 +67,25 @@ pub(super) struct Cluster {
     /// Why the latest leadership has ended, if its leader could tell.
     end_code: Option<&'static str>,
     database: Database,
-    /// The faults in the state file that all managers share.
-    state_file: Vec<MailedFault>,
+    /// All managers share one.
+    state_file: StateFile,
+    records: Records,
+    /// The mails that have reached the owner.
     pub(super) inbox: Vec<Mail>,
+    /// Those that have gone to the server of `[mail]`, which nobody reads.
+    pub(super) strays: Vec<Mail>,
+}
+
+#[derive(Default)]
+struct StateFile {
+    unsaved: Vec<MailedFault>,
+    receivers: KnownReceivers,
 }
 
 #[derive(Default)]
 struct Database {
+    destinations: StoredDestinations,
+    revision: Option<i64>,
     of_managers: Vec<MailedFault>,
     of_leaders: Vec<MailedFault>,
     replicas: Vec<Replica>,
@@ -78,6 +97,8 @@ struct Manager {
     /// None while it runs a cycle.
     reporter: Option<Reporter>,
     has_opened_database: bool,
+    store_check: StoreCheck,
+    receivers: KnownReceivers,
 }
 
 struct Web {
@@ -87,17 +108,12 @@ struct Web {
     shown: Vec<Fault>,
     /// Only the leader has one, from its promotion on.
     roster: Option<Roster>,
-}
-
-/// The cluster as one manager or web node reaches it.
-struct Seen<'a> {
-    cluster: &'a mut Cluster,
-    index: usize,
+    writes: WriteHealth,
 }
 
 impl Cluster {
-    pub(super) fn new(managers: usize) -> Self {
-        Self {
+    pub(super) fn new(managers: usize, record_every_s: u64) -> Self {
+        let mut cluster = Self {
             began_at: Instant::now(),
             now_s: 0,
             failures: BTreeMap::new(),
@@ -108,21 +124,42 @@ impl Cluster {
             history: Vec::new(),
             end_code: Some("stopped"),
             database: Database::default(),
-            state_file: Vec::new(),
+            state_file: StateFile::default(),
+            records: Records::new(record_every_s),
             inbox: Vec::new(),
-        }
+            strays: Vec::new(),
+        };
+        cluster.enter_mail_server();
+        cluster
+    }
+
+    fn enter_mail_server(&mut self) {
+        let server = json!({"host": "mail.example.org", "to": ["owner@example.org"]});
+        self.database.destinations.mail_server = serde_json::from_value(server).unwrap();
+        self.database.revision = Some(self.now_ms());
     }
 
     pub(super) fn manager_count(&self) -> usize {
         self.managers.len()
     }
 
+    /// Returns whether a manager has no failure.
+    pub(super) fn has_steady_manager(&self) -> bool {
+        (0..self.managers.len()).any(|index| !self.failures.contains_key(&Part::Manager(index)))
+    }
+
     pub(super) fn fail(&mut self, part: Part, failure: Failure) {
         self.failures.insert(part, (failure, self.now_s));
+        if part == Part::Content {
+            self.database = Database { replicas: self.database.replicas.clone(), ..Database::default() };
+        }
     }
 
     pub(super) fn repair(&mut self, part: Part) {
         self.failures.remove(&part);
+        if part == Part::Content {
+            self.enter_mail_server();
+        }
     }
 
     pub(super) fn stop_on_purpose(&mut self, part: Part) {
@@ -174,12 +211,23 @@ impl Cluster {
             self.start_and_end_processes();
             self.elect();
             self.hear_replicas();
+            self.store_records();
             (0..self.managers.len()).for_each(|index| self.run_manager(index));
             (0..self.webs.len()).for_each(|index| self.run_web(index));
 
-            if self.is_up(Part::Database) && self.working_managers().next().is_some() {
-                self.inbox.append(&mut self.database.outbox);
+            let sender = self.working_managers().next().filter(|_| self.is_up(Part::Database));
+            if let Some(sender) = sender {
+                let outbox = std::mem::take(&mut self.database.outbox);
+                self.send(sender, outbox);
             }
+        }
+    }
+
+    /// Sends mails through the server that a manager uses.
+    fn send(&mut self, manager: usize, mails: impl IntoIterator<Item = Mail>) {
+        match self.manager(manager).receivers.destinations.mail_server {
+            Some(_) => self.inbox.extend(mails),
+            None => self.strays.extend(mails),
         }
     }
 
@@ -202,8 +250,11 @@ impl Cluster {
             } else if self.is_up(Part::Manager(index)) && self.managers[index].is_none() {
                 let log = SharedLog::new(FaultLog::new(FAULT_AFTER));
                 let name = format!("{index} since {}", self.now_s);
-                let reporter = Some(Reporter::new(log.clone(), name, None, self.state_file.clone()));
-                self.managers[index] = Some(Manager { log, reporter, has_opened_database: false });
+                let reporter = Some(Reporter::new(log.clone(), name, None, self.state_file.unsaved.clone()));
+                let receivers = self.state_file.receivers.clone();
+                let store_check = StoreCheck::default();
+                self.managers[index] =
+                    Some(Manager { log, reporter, has_opened_database: false, store_check, receivers });
             }
         }
         for index in 0..self.webs.len() {
@@ -211,7 +262,12 @@ impl Cluster {
                 self.webs[index] = None;
                 self.claims[index] = MailClaims::default();
             } else if self.is_up(Part::Web(index)) && self.is_up(Part::Database) && self.webs[index].is_none() {
-                let web = Web { watch: Some(WebWatch::new(FAULT_AFTER)), shown: Vec::new(), roster: None };
+                let web = Web {
+                    watch: Some(WebWatch::new(FAULT_AFTER)),
+                    shown: Vec::new(),
+                    roster: None,
+                    writes: WriteHealth::default(),
+                };
                 self.webs[index] = Some(web);
             }
         }
@@ -246,7 +302,10 @@ impl Cluster {
         self.history.push(
             json!({"at_ms": at_ms, "term": term, "reason": "why", "reason_code": reason_code, "end_code": end_code}),
         );
-        self.webs.iter_mut().flatten().for_each(|web| web.roster = None);
+        for web in self.webs.iter_mut().flatten() {
+            web.roster = None;
+            web.writes = WriteHealth::default();
+        }
         // A part that has a failure is the last choice, so that it is not elected again and again.
         self.leader = running.into_iter().min_by_key(|index| self.failures.contains_key(&Part::Web(*index)));
         if self.leader_history().single_failover(term, FAULT_AFTER).is_some() {
@@ -272,30 +331,23 @@ impl Cluster {
         scrapers.iter().for_each(|index| roster.hear(ReplicaRole::Scraper, &index.to_string(), None, now));
     }
 
-    /// Returns what the sources tell a manager. The causes differ each time, as real errors do.
-    fn findings(&self) -> Findings {
-        let stages = [
-            (StageName::Database, self.is_up(Part::Database)),
-            (StageName::Queue, self.is_up(Part::Queue)),
-            (StageName::Files, self.is_up(Part::Ftp)),
-            (StageName::Leader, self.leader.is_some() && self.is_up(Part::Database)),
-            (StageName::Scraper, self.is_up(Part::Queue) && self.is_up(Part::Ftp)),
-        ];
-        let stage = |(name, works)| match works {
-            true => Stage::new(name),
-            false => Stage::new(name).failed(format!("no answer at {}", self.now_s), "Start it."),
-        };
+    /// Returns what the sources tell a manager.
+    fn findings(&mut self, manager: usize) -> Findings {
+        let stages = self.stages(manager);
+        self.note_claim(&stages);
+        let now_ms = self.now_ms();
+        let lost_receivers = self.manager(manager).receivers.fault(now_ms);
 
         let running = self.running_webs();
         let member = |index: usize| json!({"id": index + 1, "state": if running.contains(&index) { "follower" } else { "unreachable" }});
         let leader = self.leader.map(|index| json!({"id": index + 1}));
         let report = json!({"leader": leader, "members": ([0, 1, 2].map(member))});
         Findings {
-            stages: stages.map(stage).into(),
+            stages,
             cluster: (!running.is_empty()).then(|| serde_json::from_value(report).unwrap()),
             letters: Some(Vec::new()),
             certificates: Vec::new(),
-            others: Vec::from_iter(self.leader_history().fault(FAULT_AFTER, self.now_ms())),
+            others: self.leader_history().fault(FAULT_AFTER, now_ms).into_iter().chain(lost_receivers).collect(),
         }
     }
 
@@ -305,9 +357,16 @@ impl Cluster {
         }
         let now_ms = self.now_ms();
         let has_database = self.is_up(Part::Database);
-        self.manager(index).has_opened_database |= has_database;
+        if has_database {
+            let destinations = self.database.destinations.clone();
+            let revision = self.database.revision;
+            self.manager(index).has_opened_database = true;
+            self.manager(index).receivers.follow(destinations, revision);
+            self.state_file.receivers = KnownReceivers { are_lost: false, ..self.manager(index).receivers.clone() };
+        }
+
         let observation = match self.manager(index).has_opened_database {
-            true => self.findings().judge(&[], now_ms),
+            true => self.findings(index).judge(&[], now_ms),
             false => Observation::without_database(&format!("no answer at {}", self.now_s), now_ms),
         };
         self.manager(index).log.send_modify(|log| log.update(observation, STEP, now_ms));
@@ -316,7 +375,7 @@ impl Cluster {
         let unsaved_before = reporter.unsaved();
         reporter.run_cycle(&mut Seen { cluster: self, index }).now_or_never().unwrap();
         if reporter.unsaved() != unsaved_before {
-            self.state_file = reporter.unsaved();
+            self.state_file.unsaved = reporter.unsaved();
         }
         self.manager(index).reporter = Some(reporter);
     }
@@ -355,91 +414,5 @@ impl Cluster {
 
     fn now_ms(&self) -> i64 {
         self.now_s.cast_signed() * 1000
-    }
-}
-
-impl ReporterIo for Seen<'_> {
-    fn now_ms(&self) -> i64 {
-        self.cluster.now_ms()
-    }
-
-    async fn read_mailed(&mut self) -> Option<Vec<MailedFault>> {
-        Some(self.cluster.database()?.of_managers.clone())
-    }
-
-    async fn store_mailed(&mut self, mailed: &[MailedFault]) -> bool {
-        self.cluster.database().map(|database| database.of_managers = mailed.to_vec()).is_some()
-    }
-
-    async fn claim(&mut self, claim: &MailClaim) -> Option<MailGrant> {
-        let cluster = &self.cluster;
-        let web = (0..cluster.claims.len()).find(|index| cluster.is_up(Part::Web(*index)))?;
-        Some(cluster.claims[web].grant(claim.clone(), &cluster.reported(), cluster.now()))
-    }
-
-    fn outlet(&self) -> Outlet {
-        Outlet::Open
-    }
-
-    async fn send(&mut self, new: Option<&Notice>) -> bool {
-        self.cluster.inbox.extend(new.map(|notice| Mail { body: notice.text.body.clone() }));
-        true
-    }
-}
-
-impl WebIo for Seen<'_> {
-    fn now_ms(&self) -> i64 {
-        self.cluster.now_ms()
-    }
-
-    fn leading_term(&self) -> Option<u64> {
-        (self.cluster.leader == Some(self.index)).then_some(self.cluster.history.len() as u64)
-    }
-
-    async fn ask_managers(&mut self, own: &mut Observation) -> Option<Vec<Fault>> {
-        let cluster = &self.cluster;
-        if (0..cluster.managers.len()).any(|index| cluster.is_up(Part::Manager(index))) {
-            return Some(cluster.reported());
-        }
-        let cause = format!("no answer at {}", cluster.now_s);
-        own.faults.push(Fault::new("manager", Subject::Manager, "Manager", &cause, "Start it.", cluster.now_ms()));
-        None
-    }
-
-    async fn observe_replicas(&mut self, own: &mut Observation) -> bool {
-        let now = self.cluster.now();
-        let now_ms = self.cluster.now_ms();
-        if !self.cluster.is_up(Part::Database) {
-            return false;
-        }
-        let Cluster { webs, database, .. } = &mut *self.cluster;
-        let roster = webs[self.index].as_mut().unwrap().roster.get_or_insert_with(|| Roster::new(now));
-        roster.update(&mut database.replicas, now);
-        roster.observe(&database.replicas, own, now, now_ms);
-        true
-    }
-
-    async fn cluster_faults(&mut self) -> Vec<Fault> {
-        Vec::new()
-    }
-
-    fn show(&mut self, faults: Vec<Fault>) {
-        self.cluster.web(self.index).shown = faults;
-    }
-
-    async fn read_mailed(&mut self) -> Option<Vec<MailedFault>> {
-        Some(self.cluster.database()?.of_leaders.clone())
-    }
-
-    async fn store_mailed(&mut self, mailed: &[MailedFault]) -> bool {
-        self.cluster.database().map(|database| database.of_leaders = mailed.to_vec()).is_some()
-    }
-
-    async fn enqueue(&mut self, notice: &Notice) -> bool {
-        self.cluster.database().map(|database| database.outbox.push(Mail { body: notice.text.body.clone() })).is_some()
-    }
-
-    fn pages(&self) -> String {
-        String::new()
     }
 }
