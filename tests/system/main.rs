@@ -30,6 +30,7 @@ mod pipeline {
     pub(crate) mod restore;
     pub(crate) mod retention;
     pub(crate) mod round_trip;
+    pub(crate) mod storing;
     pub(crate) mod whole_run;
 }
 mod prices {
@@ -95,6 +96,7 @@ fn main() -> ExitCode {
         pipeline::frozen::trials(),
         pipeline::journal::trials(),
         pipeline::losses::trials(),
+        pipeline::storing::trials(),
         pipeline::lost_states::trials(),
         pipeline::notices::trials(),
         pipeline::order::trials(),

@@ -99,12 +99,7 @@ enum PauseReason {
 impl Mails {
     /// Sends mails until `shutdown`, and finishes the current one.
     pub(crate) async fn run(self, shutdown: CancellationToken) {
-        // The mail server counts as available until an attempt fails, which may have been before a restart.
-        match shutdown.run_until_cancelled(timeout(DATABASE_TIMEOUT, self.database.delayed_mail_error())).await {
-            Some(Ok(Ok(Some(error)))) => self.health.down(error),
-            _ => self.health.up(),
-        }
-
+        shutdown.run_until_cancelled(self.restore_health()).await;
         let mut backoff = Backoff::new(EVERY, EVERY_MAX);
         while !shutdown.is_cancelled() {
             let pause = tokio::select! {
@@ -178,10 +173,18 @@ impl Mails {
         Ok(mail.map_or(Claimed::Nothing, Claimed::Mail))
     }
 
+    /// Reports the server as available, unless an attempt has failed before this task started.
+    async fn restore_health(&self) {
+        match timeout(DATABASE_TIMEOUT, self.database.delayed_mail_error()).await {
+            Ok(Ok(Some(error))) => self.health.down(error),
+            _ => self.health.up(),
+        }
+    }
+
     /// Reports the server as available if no mail is delayed. Another manager may have sent the mail that failed here.
     async fn end_outage(&self) {
         if !self.health.is_up()
-            && matches!(timeout(DATABASE_TIMEOUT, self.database.has_delayed_mails()).await, Ok(Ok(false)))
+            && matches!(timeout(DATABASE_TIMEOUT, self.database.delayed_mail_error()).await, Ok(Ok(None)))
         {
             self.health.up();
         }
@@ -326,6 +329,9 @@ pub(crate) async fn drained(shutdown: &CancellationToken) {
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
+    use symphony_model::records::{Leader, MailText};
     use symphony_protocols::{http::Health, smtp::MailSettings};
 
     use super::*;
@@ -341,23 +347,43 @@ mod tests {
         );
     }
 
-    #[tokio::test]
-    async fn nothing_sets_out_when_its_claim_is_as_good_as_over() {
-        let folder = tempfile::tempdir().unwrap();
+    /// Returns the task of a manager that has just started. It writes mails into `folder`.
+    async fn start(folder: &Path) -> Mails {
         let settings = MailSettings {
-            url: format!("file:{}", folder.path().join("mails").display()),
+            url: format!("file:{}", folder.join("mails").display()),
             from: "symphony@example.org".into(),
             to: vec!["ops@example.org".into()],
             timeout: MailSettings::TIMEOUT,
         };
-        let database = format!("sqlite:{}", folder.path().join("symphony.db").display());
-        let mails = Mails {
+        let database = format!("sqlite:{}", folder.join("symphony.db").display());
+        Mails {
             wake: Arc::default(),
             database: Store::open(&database, None).await.unwrap(),
             mailer: Arc::new(Mailer::new(&settings).unwrap()),
             known_leader: KnownLeader::new(),
             health: Health::new().dependency("mail"),
-        };
+        }
+    }
+
+    #[tokio::test]
+    async fn a_restart_finds_the_mail_server_failed_only_while_a_mail_is_delayed() {
+        let folder = tempfile::tempdir().unwrap();
+        let mails = start(folder.path()).await;
+        let leader = Leader { token: Token { term: 1, holder: 1 }, url: String::new() };
+        mails.database.promote(&leader, MailText { subject: "A".into(), body: "b".into() }).await.unwrap();
+        mails.restore_health().await;
+        assert!(mails.health.is_up());
+
+        let mail = mails.database.claim_mails(&leader.token, 1, CLAIM_FOR).await.unwrap().remove(0);
+        mails.database.settle_mail(&mail, &after_temporary_failure("busy".into(), 20)).await.unwrap();
+        mails.restore_health().await;
+        assert!(!mails.health.is_up());
+    }
+
+    #[tokio::test]
+    async fn nothing_sets_out_when_its_claim_is_as_good_as_over() {
+        let folder = tempfile::tempdir().unwrap();
+        let mails = start(folder.path()).await;
         let mail = NewMail { key: "a".into(), subject: "A".into(), body: "b".into() };
         let mail = ClaimedMail { id: 1, mail, attempts: 0, claim: 9 };
         let sent = || std::fs::read_dir(folder.path().join("mails")).unwrap().count();

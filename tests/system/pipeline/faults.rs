@@ -141,7 +141,7 @@ async fn refuse_one_write(database: &str) {
     tokio::time::sleep(REFUSAL_LIFETIME).await;
     until("a fault that outlasts the refusal", async || {
         let faults: Value = setup.visitor.try_json(&format!("{}/v1/faults", setup.cluster.manager)).await?;
-        faults.to_string().contains("nothing was stored since").then_some(())
+        faults.to_string().contains("no item was stored since").then_some(())
     })
     .await;
 

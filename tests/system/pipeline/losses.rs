@@ -2,15 +2,13 @@
 //! as real processes.
 
 use libtest_mimic::Trial;
-use serde_json::{Value, json};
+use serde_json::Value;
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
 use symphony::config;
 use symphony_adapters::{database::check::check, finding::Finding, tls::Tls};
 use symphony_store::Store;
 use symphony_test_support::until;
 use symphony_tests::{
-    cluster::TOKEN,
-    database::incoming,
     proxy::Proxy,
     queue::{item_message, ready},
     runtime::block_on,
@@ -22,7 +20,7 @@ use symphony_tests::{
     },
 };
 
-use super::faults::Installation;
+use super::{faults::Installation, storing::store};
 
 const MB: u64 = 1_000_000;
 
@@ -96,9 +94,13 @@ async fn promote_asynchronous(mut pair: Pair) {
 }
 
 async fn promote_synchronous(mut pair: Pair) {
+    until_true(&pair.on_primary, "SELECT COUNT(*) = 1 FROM pg_stat_replication").await;
+    set(&pair.on_primary, "synchronous_standby_names = 'other_name'").await;
+    until("a fault of the standby's name", async || misses_standby(&pair.on_primary).await.then_some(())).await;
+
     set(&pair.on_primary, "synchronous_standby_names = '*'").await;
     until_true(&pair.on_primary, "SELECT COUNT(*) = 1 FROM pg_stat_replication WHERE sync_state = 'sync'").await;
-    assert!(!warns_of_standby(&pair.on_both).await);
+    assert!(!warns_of_standby(&pair.on_both).await && !misses_standby(&pair.on_both).await);
     let setup = Installation::new(1, &pair.on_both).await;
     let _node = setup.cluster.start_node(1);
     store(&setup, 1).await;
@@ -184,20 +186,14 @@ fn fill_slowly() {
     });
 }
 
-/// Sends an item to the web node until that has confirmed it.
-async fn store(setup: &Installation, number: usize) {
-    let url = format!("{}/v1/items", setup.cluster.urls()[&1]);
-    let body = json!({ "items": [incoming(number)] });
-    until("a stored item", async || {
-        let response = setup.visitor.client().post(&url).bearer_auth(TOKEN).json(&body).send().await.ok()?;
-        response.status().is_success().then_some(())
-    })
-    .await;
-}
-
 async fn warns_of_standby(url: &str) -> bool {
     let findings = check(url, &Tls::new(None).unwrap()).await;
     findings.iter().any(|it| matches!(it, Finding::Warning(flaw) if flaw.remedy.contains("synchronous_standby_names")))
+}
+
+async fn misses_standby(url: &str) -> bool {
+    let findings = check(url, &Tls::new(None).unwrap()).await;
+    findings.iter().any(|it| matches!(it, Finding::Fault(flaw) if flaw.remedy.contains("application_name")))
 }
 
 async fn run(url: &str, statement: &str) {

@@ -74,12 +74,45 @@ pub(crate) fn trials() -> Vec<Trial> {
     ];
     let ipv6 = name("an_ipv6_address_connects");
     trials.push(trial_at("::1", &ipv6, PROGRAMS, || run(hosts::an_ipv6_address_connects())));
+    let beside_backup = name("a_migration_gives_way_to_writes_while_a_backup_runs");
+    trials.push(trial(&beside_backup, PROGRAMS, || run(migration_beside_backup(&Postgres::start()))));
     let slow = name("a_migration_may_take_longer_than_any_other_transaction");
     trials.push(match postgres::recent_programs() {
         Some(programs) => trial(&slow, &[], move || run(slow_migration(&Postgres::start_from(&programs)))),
         None => impossible(&slow, "PostgreSQL 17 or later"),
     });
     trials
+}
+
+async fn migration_beside_backup(server: &Postgres) {
+    let url = server.create_database();
+    let (old_leader, token) = open_as_leader(&url).await;
+    execute(&url, "DELETE FROM _sqlx_additions WHERE version = 38").await;
+    let mut backup = PgConnection::connect(&url).await.unwrap();
+    sqlx::raw_sql("BEGIN; LOCK TABLE changes_packed IN ACCESS SHARE MODE").execute(&mut backup).await.unwrap();
+
+    // A write that comes while the migration waits is queued behind it.
+    let write = async {
+        let waiting = "SELECT COUNT(*) FROM pg_locks WHERE NOT granted";
+        symphony_test_support::until("the migration", async || (number(&url, waiting).await > 0).then_some(())).await;
+        old_leader.store_items(&token, &[incoming(1)]).await
+    };
+    let upgrade = async {
+        loop {
+            match Database::open(&url).await {
+                Err(DatabaseError::Unavailable(_)) => {}
+                opened => return opened.map(drop),
+            }
+        }
+    };
+    let mut upgrade = Box::pin(upgrade);
+    tokio::select! {
+        stored = Box::pin(write) => assert_eq!(stored.unwrap(), [Outcome::Stored]),
+        opened = &mut upgrade => panic!("the migration has not waited: {opened:?}"),
+    }
+
+    backup.close().await.unwrap();
+    upgrade.await.unwrap();
 }
 
 /// A trigger stands in for a large table. Other transactions are ended after 20 s.

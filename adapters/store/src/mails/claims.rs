@@ -228,11 +228,6 @@ impl Store {
         self.settle(digest.id, IdOf::Digest, digest.claim, outcome).await
     }
 
-    /// Returns whether a mail waits for another attempt.
-    pub async fn has_delayed_mails(&self) -> Result<bool, DatabaseError> {
-        Ok(self.delayed_mail_error().await?.is_some())
-    }
-
     /// Returns why an attempt has failed for a mail that still waits.
     pub async fn delayed_mail_error(&self) -> Result<Option<String>, DatabaseError> {
         let delayed = "

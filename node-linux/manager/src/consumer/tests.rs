@@ -357,6 +357,21 @@ async fn a_leader_that_stores_nothing_causes_no_dead_letter_and_no_delivery() {
 }
 
 #[tokio::test]
+async fn no_item_is_given_up_for_a_failure_that_any_other_would_meet() {
+    let broker = filled(2);
+    let web = StandIn::start(7, []).await;
+    web.set(|script| script.poison = vec![("m00".into(), Mood::Status(503))]);
+    web.set(|script| script.fails_for_all = true);
+    let running = Running::led_by(&web, &broker, long());
+    eventually(async || web.posts().len() >= 5).await;
+    assert!(web.posts().iter().all(|(_, posted)| *posted == ids(2)), "an item is suspected: {:?}", web.posts());
+
+    web.set(|script| script.fails_for_all = false);
+    eventually(async || broker.acked() == ["m01"]).await;
+    running.stop().await;
+}
+
+#[tokio::test]
 async fn no_item_is_suspected_while_the_database_does_not_commit() {
     let folder = tempfile::tempdir().unwrap();
     let database = Store::open(&format!("sqlite:{}", folder.path().join("symphony.db").display()), None).await.unwrap();

@@ -1,0 +1,133 @@
+//! The cluster is ready only while it stores, and its owner learns when it does not. All roles run as real processes.
+
+use libtest_mimic::Trial;
+use reqwest::StatusCode;
+use serde_json::json;
+use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
+use symphony_test_support::until;
+use symphony_tests::{
+    cluster::TOKEN,
+    database::incoming,
+    mailbox::Mailbox,
+    runtime::block_on,
+    servers::{
+        postgres::{PROGRAMS, Postgres},
+        trial,
+    },
+};
+
+use super::faults::Installation;
+
+pub(crate) fn trials() -> Vec<Trial> {
+    vec![
+        trial("storing::a_locked_table_is_a_fault_through_a_restart_and_ends_without_a_write", PROGRAMS, || {
+            let postgres = Postgres::start();
+            block_on(lock_table(&postgres.create_database()));
+        }),
+        trial("storing::an_item_is_refused_only_if_another_one_would_be_stored", PROGRAMS, || {
+            let postgres = Postgres::start();
+            block_on(add_constraint(&postgres.create_database()));
+        }),
+        trial("storing::a_lost_database_is_told_to_the_mail_server_that_was_lost_with_it", PROGRAMS, || {
+            let postgres = Postgres::start();
+            block_on(lose_content(&postgres.create_database()));
+        }),
+    ]
+}
+
+async fn lock_table(database: &str) {
+    let setup = Installation::new(1, database).await;
+    let mut node = setup.cluster.start_node(1);
+    let _manager = setup.cluster.start("manager", &[]);
+    store(&setup, 1).await;
+
+    let mut other_client = PgConnection::connect(database).await.unwrap();
+    run(&mut other_client, "BEGIN; CREATE INDEX ON items (site)").await;
+    assert_eq!(post(&setup, 2).await, Some(StatusCode::SERVICE_UNAVAILABLE));
+    let mail = setup.mail_with("has locked the table items").await;
+    assert!(mail.text.contains("Problem: Database"), "{}", mail.text);
+
+    // The next leader has had no write that could fail.
+    node.stop();
+    let _node = setup.cluster.start_node(1);
+    until("the lock in the new leader's health", async || {
+        let health = setup.node_json("/readyz").await?;
+        health.to_string().contains("has locked the table items").then_some(())
+    })
+    .await;
+    until("a check that fails because of the database", async || {
+        let mut health = setup.cluster.start_as("health", "health", &["pipeline"], &[]);
+        (health.wait() == Some(1) && health.output().contains("has locked the table items")).then_some(())
+    })
+    .await;
+
+    run(&mut other_client, "ROLLBACK").await;
+    setup.mail_with("Resolved: Database\n").await;
+    let status = until("the status", || setup.node_json("/v1/status")).await;
+    assert_eq!(status["counts"]["items"], 1, "a trial has left its item");
+}
+
+async fn add_constraint(database: &str) {
+    let setup = Installation::new(1, database).await;
+    let _node = setup.cluster.start_node(1);
+    store(&setup, 1).await;
+    let mut owner = PgConnection::connect(database).await.unwrap();
+    let answer = async || until("an answer", async || post(&setup, 2).await.filter(|it| *it != 421)).await;
+
+    run(&mut owner, "ALTER TABLE items ADD CONSTRAINT of_all CHECK (false) NOT VALID").await;
+    assert_eq!(answer().await, StatusCode::SERVICE_UNAVAILABLE);
+
+    let id = incoming(2).item.id;
+    run(&mut owner, &format!("ALTER TABLE items DROP CONSTRAINT of_all, ADD CHECK (id <> '{id}')")).await;
+    assert_eq!(answer().await, StatusCode::UNPROCESSABLE_ENTITY);
+}
+
+async fn lose_content(database: &str) {
+    let setup = Installation::new(1, database).await;
+    let provider = Mailbox::start().await;
+    let state_file = setup.cluster.folder().join("manager.state");
+    let state = format!("--set=manager.state={}", state_file.display());
+    let start = || [setup.cluster.start_node(1), setup.cluster.start("manager", &[&state])];
+    let enter_provider = async || {
+        let server =
+            json!({"host": "127.0.0.1", "port": provider.port, "encryption": "none", "to": ["me@example.org"]});
+        let url = format!("{}/v1/settings/mail", setup.cluster.urls()[&1]);
+        let put = async || setup.visitor.client().put(&url).bearer_auth(TOKEN).json(&server).send().await.ok();
+        until("the setting", async || put().await.filter(|response| response.status().is_success())).await;
+    };
+    let is_told = async |text: &str| {
+        until(text, async || provider.mails_after(0).into_iter().find(|mail| mail.text.contains(text))).await;
+    };
+
+    let mut roles = start();
+    store(&setup, 1).await;
+    enter_provider().await;
+    let remembers = async || std::fs::read_to_string(&state_file).ok().filter(|state| state.contains("stored_at_ms"));
+    until("a change in the state file", remembers).await;
+
+    for role in &mut roles {
+        role.stop();
+    }
+    let mut owner = PgConnection::connect(database).await.unwrap();
+    run(&mut owner, "DROP SCHEMA public CASCADE; CREATE SCHEMA public").await;
+    let _roles = start();
+    is_told("Problem: Lost settings").await;
+    is_told("Problem: Lost changes").await;
+
+    enter_provider().await;
+    is_told("Resolved: Lost settings").await;
+}
+
+async fn post(setup: &Installation, number: usize) -> Option<StatusCode> {
+    let request = setup.visitor.client().post(format!("{}/v1/items", setup.cluster.urls()[&1])).bearer_auth(TOKEN);
+    Some(request.json(&json!({ "items": [incoming(number)] })).send().await.ok()?.status())
+}
+
+/// Sends an item to the web node until that has confirmed it.
+pub(super) async fn store(setup: &Installation, number: usize) {
+    until("a stored item", async || post(setup, number).await.filter(StatusCode::is_success)).await;
+}
+
+async fn run(session: &mut PgConnection, statements: &str) {
+    sqlx::raw_sql(AssertSqlSafe(statements)).execute(session).await.unwrap();
+}
