@@ -13,7 +13,6 @@ const PHASE_S: u64 = 20 * 60;
 /// The parts whose failure loses nothing.
 const PARTS: [Part; 10] = [
     Part::Database,
-    Part::Table,
     Part::Queue,
     Part::Ftp,
     Part::Web(0),
@@ -22,6 +21,7 @@ const PARTS: [Part; 10] = [
     Part::Manager(0),
     Part::Scraper(0),
     Part::Scraper(1),
+    Part::Table,
 ];
 
 /// Returns the number of stories of each kind. `OUTAGE_SEEDS` asks for more.

@@ -256,6 +256,9 @@ impl Cluster {
                 self.managers[index] =
                     Some(Manager { log, reporter, has_opened_database: false, store_check, receivers });
             }
+            if self.is_up(Part::Manager(index)) && self.is_up(Part::Database) {
+                self.manager(index).has_opened_database = true;
+            }
         }
         for index in 0..self.webs.len() {
             if !self.has_memory(Part::Web(index)) {
@@ -360,7 +363,6 @@ impl Cluster {
         if has_database {
             let destinations = self.database.destinations.clone();
             let revision = self.database.revision;
-            self.manager(index).has_opened_database = true;
             self.manager(index).receivers.follow(destinations, revision);
             self.state_file.receivers = KnownReceivers { are_lost: false, ..self.manager(index).receivers.clone() };
         }
