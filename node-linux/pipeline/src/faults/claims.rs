@@ -42,7 +42,7 @@ impl MailClaims {
         claims.retain(|_, claim| now - claim.at < if claim.is_sent { SENT_TIME } else { ATTEMPT_TIME });
 
         let mut grant = MailGrant::default();
-        let wanted = lasting.into_iter().map(|id| (id, false)).chain(ended.into_iter().map(|id| (id, true)));
+        let wanted = lasting.into_iter().map(|id| (id, false)).chain(ended.iter().cloned().map(|id| (id, true)));
         for (id, is_of_end) in wanted {
             // After a restart, a manager also knows the mailed faults that only another manager can see.
             if is_of_end && !is_sent && faults.iter().any(|fault| fault.id == id) {
@@ -54,6 +54,11 @@ impl MailClaims {
                 Some(_) if !is_sent => grant.pending.push(id),
                 _ => drop(claims.insert(id, Claim { manager: manager.clone(), is_of_end, is_sent, at: now })),
             }
+        }
+
+        // The faults of one notice end together. If two managers kept a part of them each, both would wait for ever.
+        if !is_sent && ended.iter().any(|id| grant.pending.contains(id)) {
+            claims.retain(|_, claim| claim.is_sent || !claim.is_of_end || claim.manager != manager);
         }
         grant
     }
@@ -96,6 +101,18 @@ mod tests {
         ask(&claims, "a", "start", false, now);
         assert_eq!(ask(&claims, "a", "start", false, now), "granted", "its own retry");
         assert_eq!(ask(&claims, "b", "start", false, now + ATTEMPT_TIME), "granted");
+    }
+
+    #[test]
+    fn a_manager_that_must_wait_with_one_end_leaves_all_ends_to_the_other() {
+        let claims = MailClaims::default();
+        let ends = |manager: &str| {
+            let ended = vec!["database".into(), "queue".into()];
+            MailClaim { manager: manager.into(), lasting: Vec::new(), ended, is_sent: false }
+        };
+        let seen_by_b = [Fault::new("queue", Subject::Queue, "Queue", "", "", 0)];
+        assert_eq!(claims.grant(ends("a"), &seen_by_b, Instant::now()).pending, ["queue"]);
+        assert_eq!(claims.grant(ends("b"), &[], Instant::now()).pending, [""; 0]);
     }
 
     #[test]
