@@ -62,8 +62,10 @@ pub struct NumberColumn {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ColumnContent {
-    /// They may be codes, such as the versions `1.9` and `1.10`. All stay texts.
+    /// The heading or most of the cells show that they are no quantities. All stay texts.
     Codes,
+    /// They may be codes, such as the versions `1.9` and `1.10`. All stay texts, apart from a later `-10.42`.
+    PossibleCodes,
     /// Nothing tells, as with `12` and `20.5`. A cell is a number if it keeps all its characters as one.
     Unknown,
     /// Amounts or measurements. Release 0.2.5 has stored only such columns.
@@ -103,6 +105,8 @@ impl NumberColumns {
 
         let is_number = match column.content {
             ColumnContent::Codes => false,
+            // As a text, a negative number would gain an apostrophe in CSV.
+            ColumnContent::PossibleCodes => json == cell && cell.starts_with('-'),
             ColumnContent::Unknown => json == cell && is_shortest_form(cell),
             ColumnContent::Quantities => true,
         };

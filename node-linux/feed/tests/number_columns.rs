@@ -165,6 +165,9 @@ fn other_columns_decide_if_they_agree_and_are_no_codes() {
         ("sku;name;weight;a|A;Oil;1.250;4,5", "1250"),
         ("sku;name;weight;a|A;Oil;1.250;-4.5", "1.250"),
         ("sku,name,weight,a|A,Oil,1.250,20.5", "1.250"),
+        ("sku,name,weight,a|A,Oil,1.250,20.0", "1.250"),
+        ("sku;name;weight;a;b|A;Oil;1.250;4,5;28.10", "1250"),
+        ("sku,name,weight,a,b|A,Oil,1.250,\"4,5\",28.10", "1250"),
         ("sku;name;weight;a|A;Oil;1.250;28.11", r#""1.250""#),
         ("sku;name;weight;a|A;Oil;1.250;192.168.178.101", r#""1.250""#),
         ("sku;name;weight;a;b|A;Oil;1.250;4,5;20.5", r#""1.250""#),
@@ -206,10 +209,51 @@ fn one_cell_makes_no_numbers_of_codes() {
 }
 
 #[test]
+fn the_heading_of_a_code_counts_more_than_its_cells() {
+    for (heading, field, cells, expected) in [
+        ("Firmware version", "firmware_version", ["1,10", "1,9"], r#""1,10" "1,9""#),
+        ("Firmware version", "firmware_version", ["0.100", "1.20"], r#""0.100" "1.20""#),
+        ("Firmware version", "firmware_version", ["1.8", "1.9"], r#""1.8" "1.9""#),
+        ("Zeichnungsnummer", "zeichnungsnummer", ["692.760", "815"], r#""692.760" "815""#),
+        ("Code client", "code_client", ["692.760", "815"], r#""692.760" "815""#),
+        ("Reference value", "reference_value", ["1,10", "1,9"], "1.10 1.9"),
+    ] {
+        assert_eq!(exported(&column(heading, &cells, Some(",")), field), expected);
+    }
+}
+
+#[test]
+fn a_first_fragile_code_leaves_the_other_cells_as_they_were() {
+    for (heading, field) in [("Drawing number", "drawing_number"), ("No. of items", "no_of_items")] {
+        let first = column(heading, &["15", "150"], Some(",")).memory();
+        assert_eq!(exported(&column_after(heading, &["15", "1.300"], Some(","), &first), field), r#"15 "1.300""#);
+    }
+}
+
+#[test]
+fn only_thousands_beside_smaller_numbers_show_quantities() {
+    for (cells, decimal, expected) in [
+        (["692.760", "815"], ",", "692760 815"),
+        (["692.760", "815"], ".", r#""692.760" "815""#),
+        (["692 760", "815"], ".", "692760 815"),
+    ] {
+        assert_eq!(exported(&column("mark", &cells, Some(decimal)), "mark"), expected);
+    }
+}
+
+#[test]
+fn a_first_frost_among_possible_codes_is_a_number() {
+    let first = column("reading", &["2.50", "3.10"], None).memory();
+    assert_eq!(exported(&column_after("reading", &["-10.42", "3.10"], None, &first), "reading"), r#"-10.42 "3.10""#);
+}
+
+#[test]
 fn a_column_keeps_the_export_of_release_0_2_5() {
     for (heading, field, cells, stored, expected) in [
         ("Lead", "lead", ["<0,010", "<0,010", "0,6"], json!({}), r#""<0,010" "<0,010" "0,6""#),
         ("No. of items", "no_of_items", ["1.250", "980", "3"], json!({"no_of_items": {"decimal": ","}}), "1250 980 3"),
+        ("Reference value", "reference_value", ["1.5", "2.50", "3"], json!({"reference_value": {}}), "1.5 2.50 3"),
+        ("Drift", "drift", ["<1", "<1", "-0.6"], json!({}), r#""<1" "<1" "-0.6""#),
     ] {
         let today = column(heading, &cells, Some(",")).report.reading.unwrap();
         let released = ListReading { export_cells: None, numbers: serde_json::from_value(stored).unwrap(), ..today };
@@ -222,9 +266,11 @@ fn a_column_keeps_the_export_of_release_0_2_5() {
 
 #[test]
 fn a_last_zero_is_a_number_only_under_the_heading_of_a_quantity() {
-    for (heading, field, cells) in
-        [("Temperature (°C)", "temperature_c", "21.5 21.50"), ("Weight class", "weight_class", r#""21.5" "21.50""#)]
-    {
+    for (heading, field, cells) in [
+        ("Temperature (°C)", "temperature_c", "21.5 21.50"),
+        ("Weight class", "weight_class", r#""21.5" "21.50""#),
+        ("Disponent", "disponent", r#""21.5" "21.50""#),
+    ] {
         assert_eq!(exported(&column(heading, &["21.5", "21.50"], None), field), cells);
     }
 

@@ -76,7 +76,7 @@ impl SurveyedColumn {
     /// Returns the separators that the column shows to the other columns, if it has this content.
     pub(crate) fn evidence(&self, content: ColumnContent) -> Separators {
         let shown = self.statistics.cells.shown;
-        let counts = self.heading != NumberHeading::Code && self.content(shown.only()) == content;
+        let counts = !self.heading.may_name_code() && self.content(shown.only()) == content;
         if counts { shown } else { Separators::default() }
     }
 
@@ -93,8 +93,13 @@ impl SurveyedColumn {
         let decimal = choice.separator;
         let content = self.content(decimal);
         // Nobody is asked for the separator of part numbers.
-        let has_no_numbers =
-            content == ColumnContent::Codes && (self.heading == NumberHeading::Code || signs.are_mostly_texts());
+        let has_no_numbers = match content {
+            ColumnContent::Codes | ColumnContent::PossibleCodes => {
+                self.heading.may_name_code() || signs.are_mostly_texts()
+            }
+            ColumnContent::Unknown => self.heading == NumberHeading::Code,
+            ColumnContent::Quantities => false,
+        };
         let doubt = choice.doubt.filter(|_| !has_no_numbers);
 
         let continued = last.filter(|last| last.decimal == decimal);

@@ -122,6 +122,8 @@ pub(crate) enum NumberHeading {
     Quantity,
     /// A code, such as "Firmware version".
     Code,
+    /// Another word than the last names a code, as in "Code client". So does one in "No. of items".
+    PossibleCode,
     Unknown,
 }
 
@@ -138,13 +140,19 @@ impl NumberHeading {
 
         let hint = Hint::from_heading(heading);
         let is_price = hint == Hint::Price && (has(PRICE) || price_heading(heading).is_some());
-        if has(CODES) || matches!(hint, Hint::Sku | Hint::Code | Hint::Gtin) {
+        if [CODES, CODE, NUMBER, SKU].into_iter().any(has) {
             Self::Code
-        } else if is_price || [AMOUNT, DIMENSIONS, MEASURES, QUANTITY, STOCK].into_iter().any(has) {
+        } else if matches!(hint, Hint::Sku | Hint::Code | Hint::Gtin) {
+            Self::PossibleCode
+        } else if is_price || [AMOUNT, DIMENSIONS, MEASURES, QUANTITY].into_iter().any(has) {
             Self::Quantity
         } else {
             Self::Unknown
         }
+    }
+
+    pub(crate) fn may_name_code(self) -> bool {
+        matches!(self, Self::Code | Self::PossibleCode)
     }
 }
 

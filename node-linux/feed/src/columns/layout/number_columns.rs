@@ -32,11 +32,17 @@ pub(crate) struct SeparatorEvidence {
     certain: Separators,
     /// Those of cells such as `28.11`, which may be a day. They can only contradict the others.
     possible: Separators,
+    /// Those of columns with a cell such as `28.10`, which stay texts in exports. They contradict nothing.
+    faint: Separators,
 }
 
 impl SeparatorEvidence {
     pub(crate) fn union(self, other: Self) -> Self {
-        Self { certain: self.certain.union(other.certain), possible: self.possible.union(other.possible) }
+        Self {
+            certain: self.certain.union(other.certain),
+            possible: self.possible.union(other.possible),
+            faint: self.faint.union(other.faint),
+        }
     }
 
     fn separator(self) -> Option<Separator> {
@@ -93,7 +99,8 @@ impl Layout {
         for (_, column) in self.surveyed.iter().filter(|(field, _)| Some(field.as_str()) != except) {
             let certain = column.evidence(ColumnContent::Quantities);
             let possible = column.evidence(ColumnContent::Unknown);
-            evidence = evidence.union(SeparatorEvidence { certain, possible });
+            let faint = column.evidence(ColumnContent::PossibleCodes);
+            evidence = evidence.union(SeparatorEvidence { certain, possible, faint });
         }
         evidence
     }
@@ -104,7 +111,8 @@ impl Layout {
             let mut of_sheet = self.evidence(Some(field));
             // Where commas separate the cells, `20.5` is evidence enough. The stock needs more, because its number is stored.
             if matches!(view, View::Separated(b',')) && column.heading != NumberHeading::Stock {
-                of_sheet.certain = of_sheet.certain.union(of_sheet.possible);
+                let shown = of_sheet.certain.union(of_sheet.possible);
+                of_sheet.certain = if shown.is_empty() { of_sheet.faint } else { shown };
             }
 
             let hints = Hints {

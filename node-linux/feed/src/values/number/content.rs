@@ -33,6 +33,8 @@ pub(super) struct ContentSigns {
     has_fragile: bool,
     /// Whether a cell may have groups of thousands.
     has_groups: bool,
+    /// Whether a whole number has groups that no separator can make decimal places, like `1 250`.
+    has_certain_groups: bool,
     /// Whether a whole number is too short for such groups, like `980`.
     has_short_number: bool,
     /// Whether a whole number has thousands without groups, like the account `1200`.
@@ -59,7 +61,9 @@ impl ContentSigns {
         self.has_quantity |= is_quantity(digits, is_whole);
         self.has_fragile |= !is_shortest_form(digits);
 
-        let has_groups = number.is_ambiguous() || (is_whole && digits.contains(['.', ' ']));
+        let has_certain_groups = is_whole && digits.contains(['.', ' ']);
+        let has_groups = has_certain_groups || number.is_ambiguous();
+        self.has_certain_groups |= has_certain_groups;
         self.has_groups |= has_groups;
         // A lone 0 or -1 often stands for a missing code.
         if is_whole && !has_groups && !digits.starts_with(['0', '-']) {
@@ -80,25 +84,29 @@ impl ContentSigns {
         last: Option<&NumberColumn>,
         separator: Option<Separator>,
     ) -> ColumnContent {
-        use ColumnContent::{Codes, Quantities, Unknown};
+        use ColumnContent::{Codes, PossibleCodes, Quantities, Unknown};
 
         let has_fragile = self.has_fragile || (self.has_groups && separator == Some(Separator::Comma));
+        // With a decimal point, `692.760` has no thousands.
+        let has_groups = if separator == Some(Separator::Point) { self.has_certain_groups } else { self.has_groups };
         // `980` has grown to `1.250`.
         let has_first_groups = separator != Some(Separator::Point) && last.is_some_and(|last| !last.needs_decimal);
-        let has_thousands = self.has_groups && !self.has_long_number && (self.has_short_number || has_first_groups);
+        let has_thousands = has_groups && !self.has_long_number && (self.has_short_number || has_first_groups);
 
         match last.map(|last| last.content) {
             _ if heading == NumberHeading::Stock => Quantities,
-            Some(Codes) => Codes,
+            Some(kept @ (Codes | PossibleCodes)) => kept,
             None if self.are_mostly_texts() => Codes,
-            _ if self.has_quantity => Quantities,
-            // "No. of items" looks like the heading of a code.
-            Some(Quantities) if self.has_groups => Quantities,
+            // The version `1.9` will have a successor `1.10`.
+            None if heading == NumberHeading::Code && self.measurements > 0 => Codes,
+            Some(Unknown) if heading == NumberHeading::Code => Unknown,
+            // Release 0.2.5 has exported numbers under any heading, and may have been right.
+            Some(Quantities) if self.has_quantity || self.has_groups => Quantities,
             _ if has_fragile && heading == NumberHeading::Code => Codes,
-            _ if self.has_bound_or_symbol || heading == NumberHeading::Quantity => Quantities,
-            None | Some(Unknown) if has_thousands => Quantities,
+            _ if self.has_quantity || self.has_bound_or_symbol || heading == NumberHeading::Quantity => Quantities,
+            None | Some(Unknown) if has_thousands && heading != NumberHeading::PossibleCode => Quantities,
             Some(last) => last,
-            None if has_fragile => Codes,
+            None if has_fragile => PossibleCodes,
             None => Unknown,
         }
     }
