@@ -47,6 +47,13 @@ pub(super) fn renews_deal(price: i64, told: i64, earlier: &[i64]) -> bool {
     has_returned || is_fall_by(CLEAR_DIFFERENCE, told, price)
 }
 
+/// Returns whether a price that is no deal ends the deal of the price `told`: it is clearly higher, or is higher and has
+/// become the `usual` one. So a price that wobbles while it slides is one deal.
+pub(super) fn leaves_deal(price: i64, told: i64, usual: Option<i64>) -> bool {
+    let has_settled = price > told && usual.is_none_or(|usual| price >= usual);
+    has_settled || is_fall_by(CLEAR_DIFFERENCE, price, told)
+}
+
 /// Returns whether [`drop_repeats`] may remove one of these events.
 pub fn may_repeat(events: &[Event]) -> bool {
     events.contains(&Event::Target) || events.contains(&Event::AnyFall)

@@ -50,6 +50,8 @@ enum Falls {
         is_deal: bool,
         /// The amount from which a further fall is measured; none if no deal goes on.
         told: Option<i64>,
+        /// Whether the new price ends the deal of `told`.
+        ends_deal: bool,
     },
 }
 
@@ -127,23 +129,30 @@ impl PriceMove {
 
     /// Judges the falls of a tracked product for a person: `any_fall` must make a deal, and small falls add up to `price_fell`.
     ///
-    /// `told` is the [`PriceMove::told_deal`] of the move before.
-    pub(crate) fn judged_by(self, told: Option<&Money>, is_deal: impl Fn(&Money) -> bool) -> Self {
+    /// `told` is the [`PriceMove::told_deal`] of the move before, and `usual` the product's usual price.
+    pub(crate) fn judged_by(
+        self,
+        told: Option<&Money>,
+        usual: Option<&Money>,
+        is_deal: impl Fn(&Money) -> bool,
+    ) -> Self {
         let Some(price) = &self.price else { return self };
         let is_deal = |micros: i64| is_deal(&Money::of_micros(micros, price.currency.clone()));
+        let amount = |money: Option<&Money>| money.filter(|money| money.currency == price.currency)?.micros();
+        let ends_deal = |micros: i64, told: i64| !is_deal(micros) && new_low::leaves_deal(micros, told, amount(usual));
 
         // A price that was corrected or ignored since has left the history.
-        let told = told.filter(|told| told.currency == price.currency).and_then(Money::micros);
-        let told = told.filter(|told| self.earlier.contains(told));
+        let told = amount(told).filter(|told| self.earlier.contains(told));
         let told = match self.earlier.first().copied() {
             // If a deal has had no alert, as when the rule is new, its last price stands in.
             Some(last) if is_deal(last) => told.or(Some(last)),
-            // Only a rise ends a deal. The usual price follows a sliding price, which is then a deal on and off.
-            Some(last) => told.filter(|told| last <= *told),
+            // The usual price follows a sliding price, which is then a deal on and off.
+            Some(last) => told.filter(|told| !ends_deal(last, *told)),
             None => None,
         };
 
-        let falls = Falls::Judged { is_deal: is_deal(price.micros), told };
+        let ends_deal = told.is_some_and(|told| ends_deal(price.micros, told));
+        let falls = Falls::Judged { is_deal: is_deal(price.micros), told, ends_deal };
         Self { falls, ..self }
     }
 
@@ -151,12 +160,13 @@ impl PriceMove {
     /// `is_told` says whether the move has raised an alert.
     pub(crate) fn told_deal(&self, is_told: bool) -> Option<Money> {
         let price = self.price.as_ref()?;
-        let Falls::Judged { is_deal, told } = self.falls else { return None };
-        if is_deal && is_told {
+        let Falls::Judged { is_deal, told, ends_deal } = self.falls else { return None };
+        let is_further_fall = told.is_some_and(|told| price.micros < told);
+        if is_told && (is_deal || is_further_fall) {
             return Some(price.price());
         }
 
-        let told = told.filter(|told| is_deal || price.micros <= *told)?;
+        let told = told.filter(|_| !ends_deal)?;
         Some(Money::of_micros(told, price.currency.clone()))
     }
 
@@ -192,8 +202,8 @@ impl PriceMove {
         match self.falls {
             Falls::Single => new_low::is_new_fall(price.micros, &self.earlier),
             // A fall that makes no deal is not reported, and one that begins a deal is.
-            Falls::Judged { is_deal: false, .. } => false,
-            Falls::Judged { told: None, .. } => true,
+            Falls::Judged { told: None, is_deal, .. } => is_deal,
+            // A further fall counts even if the usual price has followed it.
             Falls::Judged { told: Some(told), .. } => new_low::renews_deal(price.micros, told, &self.earlier),
         }
     }

@@ -230,7 +230,8 @@ impl Product {
         // Whether a price is a deal does not depend on how long prices were observed.
         let seen_ms = 0;
         let told = self.baseline.told_deal.as_ref();
-        prices.judged_by(told, |price| Verdict::new(price, target.as_ref(), recent.as_ref(), seen_ms).is_deal())
+        let usual = recent.as_ref().map(|recent| &recent.usual);
+        prices.judged_by(told, usual, |price| Verdict::new(price, target.as_ref(), recent.as_ref(), seen_ms).is_deal())
     }
 
     /// Returns whether the next `step` makes a product buyable that has shown no price, whatever its page says of the stock.

@@ -129,6 +129,10 @@ impl Product {
 
         let target = check.rule.and_then(|rule| rule.target.as_ref()).map(Limit::price);
         if target != self.baseline.target {
+            // The price that was told may have been a deal only by the old target.
+            if self.baseline.target.is_some() {
+                self.baseline.told_deal = None;
+            }
             self.baseline.target = target;
             self.baseline.is_currency_reported = false;
             self.history.restart_target();

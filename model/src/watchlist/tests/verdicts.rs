@@ -110,6 +110,32 @@ fn a_sliding_price_is_told_at_each_5_percent_below_the_last_told_price() {
 }
 
 #[test]
+fn a_further_fall_is_told_although_the_usual_price_has_followed_it() {
+    let mut rug = Tracked::with_falls();
+    rug.reported(&["€100", "€80"]);
+    rug.stays("€78", 30);
+    assert_eq!(rug.reported(&["€77", "€76", "€75", "€72"]), ["€76", "€72"]);
+}
+
+#[test]
+fn a_price_that_wobbles_out_of_its_deal_is_measured_from_the_last_told_price() {
+    let mut rug = Tracked::with_falls();
+    rug.stays("€100", 20);
+    assert_eq!(rug.reported(&["€95", "€97", "€94", "€96", "€93", "€90", "€97", "€94"]), ["€95", "€90", "€94"]);
+}
+
+#[test]
+fn a_deal_that_only_a_target_has_made_ends_with_that_target() {
+    let mut rug = Tracked::with_falls();
+    rug.rule.target = Limit::from_price(&money("€140"));
+    rug.stays("€100", 20);
+    assert_eq!(rug.reported(&["€150", "€140"]), ["€140"]);
+
+    rug.rule.target = None;
+    assert_eq!(rug.reported(&["€120", "€100", "€90"]), ["€90"]);
+}
+
+#[test]
 fn a_deal_from_before_an_upgrade_is_measured_from_its_last_price() {
     let mut rug = Tracked::with_falls();
     rug.reported(&["€100", "€80"]);
@@ -119,10 +145,12 @@ fn a_deal_from_before_an_upgrade_is_measured_from_its_last_price() {
 
 #[test]
 fn a_deal_is_new_after_a_higher_price_has_become_the_usual_one() {
-    let mut rug = Tracked::with_falls();
-    rug.reported(&["€100", "€80"]);
-    rug.stays("€94", 20);
-    assert_eq!(rug.reported(&["€85"]), ["€85"]);
+    for (higher, deal) in [("€94", "€85"), ("€83", "€78")] {
+        let mut rug = Tracked::with_falls();
+        rug.reported(&["€100", "€80"]);
+        rug.stays(higher, 20);
+        assert_eq!(rug.reported(&[deal]), [deal]);
+    }
 }
 
 #[test]
