@@ -135,8 +135,17 @@ impl Series {
             let has_returned = cents <= *told && higher_since.any(|earlier| is_clearly_below(*told, *earlier));
             has_returned || is_clearly_below(cents, *told)
         };
+        // An earlier deal may have lasted through a small rise.
+        let may_last = |place: usize| {
+            let told = self.cents[place];
+            let keeps_deal =
+                |later: &u32| is_clearly_below(*later, usual) || (*later < usual && !is_clearly_below(told, *later));
+            is_clearly_below(told, usual)
+                && !is_clearly_below(cents, told)
+                && self.cents[place..].iter().all(keeps_deal)
+        };
         if deals.iter().all(is_news_after) {
-            Told::Always
+            if (0..self.cents.len() - deals.len()).any(may_last) { Told::Maybe } else { Told::Always }
         } else if deals.iter().any(is_news_after) {
             Told::Maybe
         } else {
