@@ -40,8 +40,9 @@ const ALARM_TICKS: u16 = 15 * GRACE;
 /// The most links that a follower probes in every heartbeat interval: all that it has among five members.
 const DOUBTED_LINKS_MAX: usize = 3;
 
-/// The fewest ticks between two probes of a member that answers. In a large cluster, each member has its own tick.
-const ROUND_MIN: usize = 10;
+/// The members take turns to be probed, and a turn is longer than a tick by one of this many parts. In step with the
+/// ticks, all probes could miss a link that fails for one second in every five.
+const TURN_EXTRA_PARTS: u64 = 16;
 
 /// The ticks between two repetitions of a report. Several fit into the grace time, so that some may be lost.
 const REPORT_INTERVAL: usize = 3;
@@ -50,9 +51,11 @@ const REPORT_INTERVAL: usize = 3;
 pub(crate) struct Redundancy<const P: usize> {
     tick: Metronome,
     beat: Metronome,
+    turn: Metronome,
     updated_at: Instant,
-    /// Begins at this node's id, so that nodes that start together do not probe the same member at once.
     ticks: usize,
+    /// Begins at this node's id, so that nodes that start together do not probe the same member at once.
+    turns: usize,
     members: Vec<Checked, P>,
     saves: Saves,
     pub(crate) interruptions: Interruptions,
@@ -64,11 +67,14 @@ pub(crate) struct Redundancy<const P: usize> {
 
 impl<const P: usize> Redundancy<P> {
     pub(super) fn new(settings: &Settings, grace: Duration) -> Self {
+        let tick_micros = grace.as_micros() / u64::from(GRACE);
         Self {
-            tick: Metronome::new(Duration::from_micros(grace.as_micros() / u64::from(GRACE))),
+            tick: Metronome::new(Duration::from_micros(tick_micros)),
             beat: Metronome::new(settings.timing.heartbeat_interval),
+            turn: Metronome::new(Duration::from_micros(tick_micros + tick_micros / TURN_EXTRA_PARTS)),
             updated_at: Instant::MIN,
-            ticks: settings.id.0.into(),
+            ticks: 0,
+            turns: settings.id.0.into(),
             members: Vec::new(),
             saves: Saves::default(),
             interruptions: Interruptions::default(),
@@ -102,6 +108,9 @@ impl<const P: usize> Redundancy<P> {
         if self.beat.advance(now) {
             self.probe_doubted_links(node);
         }
+        if self.turn.advance(now) {
+            self.probe(node);
+        }
         if !self.tick.advance(now) {
             return;
         }
@@ -111,7 +120,6 @@ impl<const P: usize> Redundancy<P> {
         self.interruptions.tick(node, now, &mut self.raised);
         self.unfit_for = if is_unfit { self.unfit_for.saturating_add(1) } else { 0 };
         self.update_members(node, now);
-        self.probe(node);
 
         self.raise_alarms(node, now, silence);
         self.send_report(node, now, silence);
@@ -174,7 +182,9 @@ impl<const P: usize> Redundancy<P> {
         let leader = node.leader();
         let of_leader = self.members.iter().find(|member| Some(member.id) == leader);
         let leader_finds = of_leader.and_then(|leader| leader.report.finding(node.document()));
-        let turn = self.ticks % self.members.len().max(ROUND_MIN);
+
+        self.turns = self.turns.wrapping_add(1);
+        let turn = self.turns % self.members.len().max(1);
 
         for (index, member) in self.members.iter_mut().enumerate() {
             // The leader names a dead member. The same news from each follower would bury that alarm.

@@ -2,7 +2,7 @@
 
 use symphony_raft::{Alarm, Change, Command, Duration, Member, NodeId, WorkFailure, flash::Endurance};
 
-use super::world::{PAIR, TIMEOUT, VOTERS, World};
+use super::world::{HEARTBEAT, PAIR, TIMEOUT, VOTERS, World};
 
 /// Twenty of the longest election timeouts.
 const GRACE: Duration = Duration::from_secs(60);
@@ -26,6 +26,25 @@ fn a_link_that_fails_in_either_direction_is_named_once_at_both_ends_and_on_the_l
 
         world.heal();
         world.run_until(GRACE, |world| all_show(world, &[]));
+    }
+}
+
+#[test]
+fn a_link_that_flaps_is_named_whatever_its_rhythm() {
+    // In heartbeats, of which a tick has six.
+    for (down, period) in [(3, 6), (4, 12), (6, 30), (8, 60), (12, 120)] {
+        for phase in [0, period / 3, period / 2] {
+            let mut world = World::working(&PAIR);
+            world.run(HEARTBEAT * phase);
+            let deadline = world.now + GRACE * 10;
+            while world.alarms(1) != [unreachable(2, 3)] {
+                assert!(world.now < deadline, "down for {down} of {period}, from {phase}");
+                world.cut(2, 3);
+                world.run(HEARTBEAT * down);
+                world.heal();
+                world.run(HEARTBEAT * (period - down));
+            }
+        }
     }
 }
 
@@ -89,8 +108,8 @@ fn probes_are_rare_and_cause_no_save() {
     world.traffic.clear();
 
     world.run(GRACE * 5);
-    // In each grace time, the standby sends two probes and answers two.
-    assert_eq!(world.traffic[&(2, 3)], 5 * 4);
+    // The standby sends one probe in a little more than two ticks, and answers one.
+    assert!((90..100).contains(&world.traffic[&(2, 3)]), "{:?}", world.traffic);
     assert_eq!(saves(&mut world), saves_before);
 }
 

@@ -14,7 +14,7 @@ const LOOP_RESTARTS_MIN: u16 = 5;
 /// The heartbeat intervals after which a probe without an answer puts the link in doubt.
 const LATE_BEATS: u16 = 2;
 
-/// The ticks between two probes of a member that owes an answer. Ten must fail for an alarm, so that a network that
+/// The turns between two probes of a member that owes an answer. Ten must fail for an alarm, so that a network that
 /// loses a tenth of its datagrams raises none.
 const RETRY_INTERVAL: u16 = 2;
 
@@ -29,7 +29,7 @@ pub(super) struct Checked {
     boot: Boot,
     /// The ticks since the report has arrived.
     report_age: u16,
-    /// The ticks since the first probe without an answer, including its own; zero if there is none.
+    /// The turns since the first probe without an answer, including its own; zero if there is none.
     unanswered_for: u16,
     /// The same in heartbeat intervals.
     unanswered_beats: u16,
@@ -136,7 +136,7 @@ impl Checked {
         true
     }
 
-    /// Returns whether the member gets a probe in this tick, and counts the ticks without an answer.
+    /// Returns whether the member gets a probe in this turn, and counts the turns without an answer.
     pub(super) const fn is_probe_due(&mut self, is_its_turn: bool, has_leader: bool) -> bool {
         if self.unanswered_for > GRACE {
             return is_its_turn;
