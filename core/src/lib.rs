@@ -92,6 +92,9 @@
 //! }
 //! ```
 //!
+//! `regulate` is one step of your work, and returns `None` if that fails. To leave a set-point of two bytes to the
+//! successor, make room for it with `SupervisedNode<3, 2>`, and call [`SupervisedNode::write_value`] there.
+//!
 //! A turn may take a third of a lease: 0.3 s with this timing. `node-mcu/superloop` in the repository is the whole
 //! controller, on smoltcp. Before you ship, go through the checklist in `docs/own-firmware.md` there.
 //!
@@ -101,6 +104,7 @@
 //! async work whenever the board leads. `docs/own-firmware.md` has the whole program:
 //!
 //! ```text
+//! config.erasures = Some(10_000);
 //! let (runner, handle) = driver::new(stack, link, flash, 0..8192, config, random).await?;
 //! let work = handle.try_while_leading(async |lease| control(lease).await);
 //! select(runner.run(), work).await;
