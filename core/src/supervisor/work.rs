@@ -161,6 +161,7 @@ impl WorkHistory {
 
     /// Returns until when this node cannot work. That has no end while the self-test fails, a call is expected, or
     /// all were dropped.
+    #[cfg_attr(target_os = "none", inline(never))] // Saves a supervised node 130 bytes on a Cortex-M3.
     pub(super) const fn rests_until(&self) -> Instant {
         match self.calls {
             _ if self.fails_self_test => Instant::MAX,
