@@ -27,6 +27,8 @@ pub(crate) struct Dialect {
     pub(crate) skip_sync: Option<&'static str>,
     /// Commits a transaction that has a token.
     pub(crate) commit: &'static str,
+    /// Runs the checks that a commit would run, and rolls the transaction back.
+    pub(crate) end_trial: &'static str,
     /// Gives a long transaction more memory: for changed pages, or for the merges of the text index.
     pub(crate) raise_memory: &'static str,
     /// Commits such a transaction, and restores the usual settings.
@@ -101,7 +103,7 @@ static POSTGRES: Dialect = Dialect {
     locked_tables: Some(
         "SELECT relname::text AS name, pid::bigint AS process
         FROM pg_locks JOIN pg_class ON pg_class.oid = relation JOIN pg_namespace ON pg_namespace.oid = relnamespace
-        WHERE database = (SELECT oid FROM pg_database WHERE datname = current_database())
+        WHERE locktype = 'relation' AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
         AND nspname = current_schema() AND relname = ANY (string_to_array($1, ',')) AND granted
         AND mode IN ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock')
         ORDER BY relname",
@@ -109,6 +111,7 @@ static POSTGRES: Dialect = Dialect {
     own_number: Some("SELECT pg_backend_pid()::bigint"),
     skip_sync: Some("SET LOCAL synchronous_commit = off"),
     commit: "COMMIT",
+    end_trial: "SET CONSTRAINTS ALL IMMEDIATE; ROLLBACK",
     raise_memory: "SET LOCAL work_mem = '32MB'",
     commit_long: "COMMIT",
     waiting_alerts: "
@@ -171,6 +174,7 @@ static SQLITE: Dialect = Dialect {
     own_number: None,
     skip_sync: None,
     commit: "DELETE FROM token; COMMIT",
+    end_trial: "ROLLBACK",
     // With a checkpoint after 1,000 pages, each long transaction would write its pages twice. The others keep that
     // default, because the log never shrinks.
     raise_memory: "PRAGMA cache_size = -32768; PRAGMA wal_autocheckpoint = 20000",

@@ -71,7 +71,7 @@ mod fence {
     mod eviction;
     pub(crate) mod promotion;
     mod pulse;
-    mod trial;
+    pub(crate) mod trial;
 }
 
 /// The history of items.
@@ -227,7 +227,7 @@ pub use self::{
     dead_letters::{LetterFilter, LetterReason, NewLetter, StoredLetter},
     deferred::Deferred,
     definitions::latest::{DefinitionHead, Revised},
-    fence::promotion::SERVE_LOCK,
+    fence::{promotion::SERVE_LOCK, trial::TrialScope},
     files::dead::cut_reason,
     heavy::{HeavyPermit, with_heavy_permit},
     items::{batch::MessageBatch, moves::ItemMoves},

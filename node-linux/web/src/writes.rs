@@ -8,7 +8,7 @@ use std::{
 use symphony_model::records::Token;
 use symphony_pipeline::faults::{STORAGE, STORAGE_RECOVERY, WriteFailure, WriteHealth, WriteKind};
 use symphony_protocols::http::Health;
-use symphony_store::{DatabaseError, Store};
+use symphony_store::{DatabaseError, Store, TrialScope};
 use tokio::{
     sync::Notify,
     time::{Instant, sleep},
@@ -54,9 +54,11 @@ impl Writes {
         let mut result = write.await;
         pending.begun_at = None;
 
-        // For example, a constraint that somebody has added to a table refuses every item.
+        // For example, a constraint that somebody has added to a table refuses every item. A manager then blames the
+        // message only if others are stored.
         if matches!(result, Err(DatabaseError::Invalid(_)))
-            && let Err(DatabaseError::Invalid(error)) = Box::pin(self.database.trial_write(token)).await
+            && let Err(DatabaseError::Invalid(error)) =
+                Box::pin(self.database.trial_write(token, TrialScope::Items)).await
         {
             result = Err(DatabaseError::Unavailable(error));
         }
@@ -82,12 +84,13 @@ impl Writes {
                 term = leading_term;
             }
 
-            match token {
-                Some(token) if self.lock().begin_trial() => {
-                    self.make_trial(&token).await;
+            let trial = token.and_then(|token| Some((token, self.lock().begin_trial()?)));
+            match trial {
+                Some((token, scope)) => {
+                    self.make_trial(&token, scope).await;
                     sleep(TRIAL_EVERY).await;
                 }
-                _ => tokio::select! {
+                None => tokio::select! {
                     () = self.has_failed.notified() => {}
                     Ok(()) = promotions.changed() => {}
                     () = async { sleep(TRIAL_EVERY).await; self.database.rest().await } => {}
@@ -98,12 +101,15 @@ impl Writes {
         }
     }
 
-    async fn make_trial(&self, token: &Token) {
-        match Box::pin(self.database.trial_write(token)).await {
+    async fn make_trial(&self, token: &Token, scope: TrialScope) {
+        let result = match Box::pin(self.database.trial_write(token, scope)).await {
+            Err(error @ DatabaseError::Unavailable(_)) => Err(error.to_string()),
+            // A constraint of the owner may refuse just the trial's item. As an obstacle, that would excuse every bad message.
+            Ok(()) | Err(DatabaseError::Invalid(_)) => Ok(()),
             // The promotion's own task deals with the fence.
-            Err(DatabaseError::Fenced(_)) => {}
-            result => self.update(|state| state.note_trial(result.map_err(|error| error.to_string()))),
-        }
+            Err(_) => return,
+        };
+        self.update(|state| state.note_trial(result));
     }
 
     fn note_failure(&self, kind: WriteKind, error: String) {
@@ -137,8 +143,12 @@ impl Writes {
 
 impl Drop for Pending<'_> {
     fn drop(&mut self) {
-        if let Some(time) = self.begun_at.map(|at| at.elapsed()).filter(|time| *time >= SLOW_WRITE_TIME) {
+        let Some(time) = self.begun_at.map(|at| at.elapsed()) else { return };
+        if time >= SLOW_WRITE_TIME {
             self.writes.note_failure(self.kind, format!("a write was not committed within {} s", time.as_secs()));
+        } else {
+            self.writes.update(|state| state.note_doubt(Instant::now()));
+            self.writes.has_failed.notify_one();
         }
     }
 }

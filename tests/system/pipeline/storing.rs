@@ -4,6 +4,7 @@ use libtest_mimic::Trial;
 use reqwest::StatusCode;
 use serde_json::json;
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
+use symphony_adapters::item::Item;
 use symphony_test_support::until;
 use symphony_tests::{
     cluster::TOKEN,
@@ -77,8 +78,17 @@ async fn add_constraint(database: &str) {
     run(&mut owner, "ALTER TABLE items ADD CONSTRAINT of_all CHECK (false) NOT VALID").await;
     assert_eq!(answer().await, StatusCode::SERVICE_UNAVAILABLE);
 
-    let id = incoming(2).item.id;
-    run(&mut owner, &format!("ALTER TABLE items DROP CONSTRAINT of_all, ADD CHECK (id <> '{id}')")).await;
+    let refuse_at_commit = "
+        ALTER TABLE items DROP CONSTRAINT of_all;
+        CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE check_violation; END';
+        CREATE CONSTRAINT TRIGGER of_all AFTER INSERT ON items INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION refuse()";
+    run(&mut owner, refuse_at_commit).await;
+    assert_eq!(answer().await, StatusCode::SERVICE_UNAVAILABLE);
+
+    // The trial's item must pass a constraint about sites.
+    let Item { id, site, .. } = incoming(2).item;
+    run(&mut owner, "DROP TRIGGER of_all ON items").await;
+    run(&mut owner, &format!("ALTER TABLE items ADD CHECK (id <> '{id}' AND site = '{site}')")).await;
     assert_eq!(answer().await, StatusCode::UNPROCESSABLE_ENTITY);
 }
 

@@ -14,8 +14,23 @@ use crate::items::{batch::MessageBatch, messages::write_messages};
 use crate::schema::migrations;
 use crate::store::Store;
 
-/// The id, the site and the title of the trial's item.
+/// The id and the title of the trial's item.
 const NAME: &str = "symphony trial";
+
+/// The tables that every new item writes.
+const ITEM_TABLES: &str = "inbox,items,change_ids,changes_packed";
+
+/// The trial's item gets a real site, because the owner may have added a constraint about sites.
+const LATEST_SITE: &str = "SELECT site FROM items ORDER BY stored_at_ms DESC LIMIT 1";
+
+/// The tables whose lock fails a trial.
+#[derive(Clone, Copy, Debug)]
+pub enum TrialScope {
+    /// Those that every item needs.
+    Items,
+    /// All of them. Use it after a write has failed, because that may have needed any table.
+    AllTables,
+}
 
 /// A table that another client has closed to writes.
 #[derive(Deserialize)]
@@ -27,15 +42,14 @@ struct LockRow {
 
 impl Store {
     /// Stores a new item, and rolls that back. Returns the error that any item would meet.
-    ///
-    /// A table that another client has locked is an error too, because some items also write alerts and mails.
-    pub async fn trial_write(&self, token: &Token) -> Result<(), DatabaseError> {
-        self.refuse_locked_tables().await?;
+    pub async fn trial_write(&self, token: &Token, scope: TrialScope) -> Result<(), DatabaseError> {
+        self.refuse_locked_tables(scope).await?;
 
         let mut write = self.write(token).await?;
+        let site: Option<String> = write.session.run(LATEST_SITE, &[]).await?.value()?;
         let item = Item {
             id: NAME.to_owned(),
-            site: NAME.to_owned(),
+            site: site.unwrap_or_else(|| NAME.to_owned()),
             url: String::new(),
             title: NAME.to_owned(),
             fields: BTreeMap::new(),
@@ -46,12 +60,16 @@ impl Store {
         batch.push(message, &BTreeMap::new(), Weight::default())?;
 
         Box::pin(write_messages(&mut write, batch, &Rules::default())).await?;
-        write.session.connection.end("ROLLBACK").await
+        write.session.connection.end(self.dialect.end_trial).await
     }
 
-    async fn refuse_locked_tables(&self) -> Result<(), DatabaseError> {
+    /// Names a lock and its process at once. A write would only wait, and name neither.
+    async fn refuse_locked_tables(&self, scope: TrialScope) -> Result<(), DatabaseError> {
         let Some(query) = self.dialect.locked_tables else { return Ok(()) };
-        let tables = migrations::tables().collect::<Vec<_>>().join(",");
+        let tables = match scope {
+            TrialScope::Items => ITEM_TABLES.to_owned(),
+            TrialScope::AllTables => migrations::tables().collect::<Vec<_>>().join(","),
+        };
         let Some(LockRow { name, process }) = self.read(query, &[&tables]).await?.first()? else { return Ok(()) };
 
         let client = process.map_or_else(|| "a prepared transaction".to_owned(), |pid| format!("its process {pid}"));

@@ -6,7 +6,7 @@
 //! | the trial | what that means | the fault ends |
 //! |---|---|---|
 //! | fails | Any message would fail, so none is blamed. | when a trial passes |
-//! | passes | The failed write's content may be the cause. | when such a write succeeds, or 45 s after the last failure |
+//! | passes | The failed write's content may be the cause. | when such a write succeeds, or is no longer repeated |
 //!
 //! For example, another client locks the table `items` at 0 s. A batch fails at 10 s, and so does a trial every two seconds. The
 //! lock ends at 60 s, and the fault by 62 s, even if nobody writes again.
@@ -15,10 +15,13 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use symphony_store::TrialScope;
 use tokio::time::Instant;
 
-/// Time within which a manager repeats a failed write. It fetches files every 30 seconds.
+/// Time within which a manager repeats a failed write.
 const REPEAT_TIME: Duration = Duration::from_secs(45);
+/// The same for a file, whose attempts are up to ten minutes apart.
+const FILE_REPEAT_TIME: Duration = Duration::from_secs(12 * 60);
 
 /// What a write stores. One kind can fail while the others succeed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -66,23 +69,31 @@ impl Default for WriteHealth {
 impl WriteHealth {
     /// Notes a write that was committed.
     pub fn note_success(&mut self, kind: WriteKind, now: Instant) {
-        self.failures.retain(|other, failure| *other != kind && is_recent(failure.at, now));
+        self.failures.retain(|other, failure| *other != kind && other.may_be_repeated(failure.at, now));
         // If real items are stored and none fails, the trial's own item is at fault.
-        if kind == WriteKind::Items && !self.failed_at.is_some_and(|at| is_recent(at, now)) {
+        if kind == WriteKind::Items && !self.failed_at.is_some_and(|at| kind.may_be_repeated(at, now)) {
             self.obstacle = None;
         }
     }
 
     /// Notes a write that has failed.
     pub fn note_failure(&mut self, kind: WriteKind, failure: WriteFailure) {
-        self.failed_at = Some(failure.at);
+        self.note_doubt(failure.at);
         self.failures.insert(kind, failure);
+    }
+
+    /// Notes a write that may have failed, so that only a trial can tell.
+    pub fn note_doubt(&mut self, now: Instant) {
+        self.failed_at = Some(now);
         self.wants_trial = true;
     }
 
-    /// Returns whether a trial is due. The caller then makes it, and passes the result to [`Self::note_trial`].
-    pub fn begin_trial(&mut self) -> bool {
-        std::mem::take(&mut self.wants_trial) || self.obstacle.is_some()
+    /// Returns the trial that is due. The caller then makes it, and passes the result to [`Self::note_trial`].
+    pub fn begin_trial(&mut self) -> Option<TrialScope> {
+        let is_due = std::mem::take(&mut self.wants_trial) || self.obstacle.is_some();
+        // While no write has failed, a lock on a table that few writes need is no fault.
+        let scope = if self.failed_at.is_some() { TrialScope::AllTables } else { TrialScope::Items };
+        is_due.then_some(scope)
     }
 
     /// Notes the result of a trial.
@@ -103,8 +114,9 @@ impl WriteHealth {
     /// Returns the error of a write that has failed, and has not succeeded since.
     #[must_use]
     pub fn unresolved(&self, now: Instant) -> Option<String> {
-        let counts = |failure: &WriteFailure| failure.lacks_room || is_recent(failure.at, now);
-        let (kind, failure) = self.failures.iter().find(|(_, failure)| counts(failure))?;
+        let mut failures = self.failures.iter();
+        let (kind, failure) =
+            failures.find(|(kind, failure)| failure.lacks_room || kind.may_be_repeated(failure.at, now))?;
         let noun = match kind {
             WriteKind::Items => "item",
             WriteKind::Runs => "run",
@@ -115,8 +127,15 @@ impl WriteHealth {
     }
 }
 
-fn is_recent(at: Instant, now: Instant) -> bool {
-    now - at < REPEAT_TIME
+impl WriteKind {
+    /// Returns whether the next attempt of a write that has failed may still come.
+    fn may_be_repeated(self, failed_at: Instant, now: Instant) -> bool {
+        let time = match self {
+            Self::Items | Self::Runs | Self::List => REPEAT_TIME,
+            Self::File => FILE_REPEAT_TIME,
+        };
+        now - failed_at < time
+    }
 }
 
 #[cfg(test)]
@@ -128,12 +147,12 @@ mod tests {
     /// Returns a leader whose first trial has passed, and whose write has then failed.
     fn after_failure(kind: WriteKind, lacks_room: bool, at: Instant) -> WriteHealth {
         let mut health = WriteHealth::default();
-        assert!(health.begin_trial());
+        assert!(matches!(health.begin_trial(), Some(TrialScope::Items)));
         health.note_trial(Ok(()));
-        assert!(!health.begin_trial(), "a healthy leader makes one trial");
+        assert!(health.begin_trial().is_none(), "a healthy leader makes one trial");
 
         health.note_failure(kind, WriteFailure { error: "why".into(), lacks_room, at });
-        assert!(health.begin_trial());
+        assert!(matches!(health.begin_trial(), Some(TrialScope::AllTables)));
         health
     }
 
@@ -143,7 +162,7 @@ mod tests {
         let mut health = after_failure(Items, false, start);
         health.note_trial(Err("locked".into()));
         health.note_success(Runs, start + 100 * REPEAT_TIME);
-        assert!(health.obstacle().is_some() && health.begin_trial());
+        assert!(health.obstacle().is_some() && health.begin_trial().is_some());
 
         let mut health = after_failure(Items, false, start);
         health.note_trial(Err("locked".into()));
@@ -167,12 +186,21 @@ mod tests {
         let start = Instant::now();
         let mut health = after_failure(File, false, start);
         health.note_trial(Ok(()));
-        health.note_success(Items, start + SECOND);
-        assert!(health.obstacle().is_none() && health.unresolved(start + 30 * SECOND).is_some());
-        assert_eq!(health.unresolved(start + REPEAT_TIME), None);
+        health.note_success(Items, start + 600 * SECOND);
+        assert!(health.obstacle().is_none() && health.unresolved(start + 600 * SECOND).is_some());
+        assert_eq!(health.unresolved(start + FILE_REPEAT_TIME), None);
 
         health.note_success(File, start + SECOND);
         assert_eq!(health.unresolved(start + SECOND), None);
+    }
+
+    #[test]
+    fn a_write_that_its_client_gives_up_is_a_fault_only_if_a_trial_fails() {
+        let now = Instant::now();
+        let mut health = WriteHealth::default();
+        health.begin_trial();
+        health.note_doubt(now);
+        assert!(health.begin_trial().is_some() && health.unresolved(now).is_none());
     }
 
     #[test]

@@ -64,7 +64,7 @@ impl Cluster {
             }
         }
         let writes = &mut self.web(leader).writes;
-        if writes.begin_trial() {
+        if writes.begin_trial().is_some() {
             writes.note_trial(result);
         }
     }
