@@ -70,7 +70,8 @@ impl Store {
         server: Option<&(impl Serialize + Sync)>,
     ) -> Result<(), DatabaseError> {
         let mut write = self.write(token).await?;
-        begin_edit(&mut write).await?;
+        lock(&mut write).await?;
+        raise_revision(&mut write).await?;
         match server {
             Some(server) => preferences::set(&mut write, MAIL_SERVER, server).await?,
             None => preferences::remove(&mut write, MAIL_SERVER).await?,
@@ -90,24 +91,60 @@ impl Store {
         edit: impl FnOnce(&mut Vec<UsualChannel>) -> T,
     ) -> Result<T, DatabaseError> {
         let mut write = self.write(token).await?;
-        let mut channels = begin_edit(&mut write).await?;
+        let mut channels = lock(&mut write).await?;
+        let before = channels.clone();
         let result = edit(&mut channels);
+        // An edit that was refused must not pass for the owner's choice of receivers.
+        if channels != before {
+            raise_revision(&mut write).await?;
+        }
         write.finish("UPDATE preferences SET value = $1 WHERE name = 'channels'", &[&value::json(&channels)?]).await?;
         Ok(result)
     }
 }
 
-/// Waits for other edits, raises the revision, and returns the channels.
-async fn begin_edit(write: &mut Write) -> Result<Vec<UsualChannel>, DatabaseError> {
-    let channels = write.session.run(LOCK, &[]).await?.value()?.unwrap_or_default();
+/// Waits for other edits of the receivers, and returns the channels.
+async fn lock(write: &mut Write) -> Result<Vec<UsualChannel>, DatabaseError> {
+    Ok(write.session.run(LOCK, &[]).await?.value()?.unwrap_or_default())
+}
 
+async fn raise_revision(write: &mut Write) -> Result<(), DatabaseError> {
     let before: i64 = preferences::read(&mut write.session, REVISION).await?.unwrap_or_default();
     // With the time, an edit in a new database also exceeds the revisions of the lost one.
     let revision = write.now_ms.max(before.saturating_add(1));
-    preferences::set(write, REVISION, &revision).await?;
-    Ok(channels)
+    preferences::set(write, REVISION, &revision).await
 }
 
 pub(crate) async fn read(session: &mut Session) -> Result<Vec<UsualChannel>, DatabaseError> {
     Ok(session.run(SELECT, &[]).await?.value()?.unwrap_or_default())
+}
+
+#[cfg(test)]
+mod tests {
+    use symphony_model::records::Leader;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn each_change_of_the_receivers_raises_their_revision_and_nothing_else_does() {
+        let folder = tempfile::tempdir().unwrap();
+        let store = Store::open(&format!("sqlite:{}", folder.path().join("s.db").display()), None).await.unwrap();
+        let token = Token { term: 1, holder: 1 };
+        store.take_over(&Leader { token: token.clone(), url: String::new() }, None).await.unwrap();
+        let revision = async || store.receiver_settings::<String>().await.unwrap().revision;
+
+        store.edit_usual_channels(&token, Vec::clear).await.unwrap();
+        assert_eq!(revision().await, None);
+        store.begin_receiver_revisions().await.unwrap();
+        let first = revision().await;
+
+        store.set_mail_server(&token, None::<&String>).await.unwrap();
+        let second = revision().await;
+        store.begin_receiver_revisions().await.unwrap();
+        assert_eq!(revision().await, second);
+
+        let channel = r#"{"name": "a", "url": "b", "alerts": true, "problems": true, "instead_of_mail": false}"#;
+        store.edit_usual_channels(&token, |channels| channels.push(row::parse(channel).unwrap())).await.unwrap();
+        assert!(first.is_some() && first < second && second < revision().await);
+    }
 }
