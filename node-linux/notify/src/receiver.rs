@@ -144,6 +144,7 @@ impl Receiver<'_> {
 }
 
 fn is_web_page(body: &str) -> bool {
-    let body = body.trim_start().to_ascii_lowercase();
-    body.starts_with("<!doctype html") || body.starts_with("<html")
+    // A byte order mark, a comment or a declaration of XML may come first.
+    let body = body.trim_start_matches('\u{feff}').trim_start().to_ascii_lowercase();
+    body.starts_with('<') && (body.contains("<!doctype html") || body.contains("<html"))
 }

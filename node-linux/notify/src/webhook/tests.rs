@@ -90,7 +90,7 @@ fn a_monitor_has_recorded_a_request_unless_its_answer_says_otherwise() {
     let has_recorded = |body| monitor.judge(StatusCode::OK, &HeaderMap::new(), body).is_ok();
     // A check that limits the rate has recorded the request of another manager.
     assert_eq!(["", "OK", r#"{"ok":true}"#, "OK (rate limited)"].map(has_recorded), [true; 4]);
-    assert_eq!(["OK (not found)\n", r#"{"ok":false}"#, "\n<!doctype html><title>Log in"].map(has_recorded), [false; 3]);
+    assert_eq!(["OK (not found)\n", r#"{"ok":false}"#, "\u{feff}<!-- Log in --><html>"].map(has_recorded), [false; 3]);
 }
 
 #[test]
