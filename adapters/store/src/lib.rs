@@ -57,6 +57,8 @@ mod schema {
     mod requirements;
 }
 
+mod preferences;
+
 /// The outbox of mails, webhooks and messages to services.
 mod mails {
     pub(crate) mod channels;
@@ -71,7 +73,6 @@ mod fence {
     mod eviction;
     pub(crate) mod promotion;
     mod pulse;
-    pub(crate) mod trial;
 }
 
 /// The history of items.
@@ -126,6 +127,7 @@ mod items {
     mod row;
     pub(crate) mod sources;
     mod trace;
+    pub(crate) mod trial;
     pub(crate) mod update;
 }
 
@@ -146,8 +148,6 @@ mod products {
     mod comparison;
     pub(crate) mod matches;
 }
-
-mod preferences;
 
 /// The notices about problems: their begin, their end and their withdrawal.
 mod notices {
@@ -227,10 +227,10 @@ pub use self::{
     dead_letters::{LetterFilter, LetterReason, NewLetter, StoredLetter},
     deferred::Deferred,
     definitions::latest::{DefinitionHead, Revised},
-    fence::{promotion::SERVE_LOCK, trial::TrialScope},
+    fence::promotion::SERVE_LOCK,
     files::dead::cut_reason,
     heavy::{HeavyPermit, with_heavy_permit},
-    items::{batch::MessageBatch, moves::ItemMoves},
+    items::{batch::MessageBatch, moves::ItemMoves, trial::TrialScope},
     lists::{
         links::FailingLink,
         queue::{FetchedFile, NextList},

@@ -129,7 +129,7 @@ impl BatchResult {
 }
 
 /// Takes a batch through all four stages, in a transaction that the caller ends.
-pub(crate) async fn write_messages(
+pub(super) async fn write_messages(
     write: &mut Write,
     MessageBatch { messages, .. }: MessageBatch,
     rules: &Rules,

@@ -10,7 +10,8 @@ use symphony_model::{
 };
 use symphony_protocols::sql::DatabaseError;
 
-use crate::items::{batch::MessageBatch, messages::write_messages};
+use crate::items::batch::MessageBatch;
+use crate::items::messages::write_messages;
 use crate::schema::migrations;
 use crate::store::Store;
 
