@@ -6,9 +6,10 @@ use symphony_model::api::DeadLetterInfo;
 use symphony_protocols::sql::DatabaseError;
 
 use crate::query::session::Parameters;
+use crate::query::sweep::{Sweep, sweep};
 use crate::query::value;
 use crate::store::Store;
-use crate::write::{self, Write};
+use crate::write::Write;
 
 const INSERT: &str = "
     INSERT INTO dead_letters (digest, message_id, item_id, content_type, reason, rejected_at_ms, size, term, body)
@@ -26,11 +27,14 @@ const REASONS: &str = "
     FROM (SELECT SUBSTR(reason, 1, 400) AS reason, COUNT(*) AS total, MIN(id) AS id FROM dead_letters GROUP BY 1) AS same
     JOIN dead_letters AS oldest ON oldest.id = same.id ORDER BY same.id";
 
-const EXPIRE: &str = "
-    DELETE FROM dead_letters WHERE id IN (
+const EXPIRE: Sweep = sweep! {
+    change: "
+        DELETE FROM dead_letters WHERE id IN",
+    rows: "
         SELECT id FROM dead_letters WHERE COALESCE(rejected_at_ms, $1) >= $2
         AND (rejected_at_ms < $3 OR id <= (SELECT id FROM dead_letters ORDER BY id DESC LIMIT 1 OFFSET $4))
-        ORDER BY id LIMIT 1000)";
+        ORDER BY id LIMIT 1000",
+};
 
 /// A letter to keep.
 #[derive(Clone, Debug)]
@@ -149,10 +153,10 @@ impl Store {
     /// Keeps all that were rejected before `since_ms`. Returns how many were deleted.
     pub async fn expire_letters(&self, since_ms: i64, before_ms: i64, letters_max: u64) -> Result<u64, DatabaseError> {
         let values: Parameters<'_> = &[&i64::MIN, &since_ms, &before_ms, &letters_max];
-        if self.read(write::query_of(EXPIRE)?, values).await?.is_empty() {
+        if self.read(EXPIRE.query, values).await?.is_empty() {
             return Ok(0);
         }
-        self.write_for_current_leader().await?.finish(EXPIRE, values).await
+        self.write_for_current_leader().await?.finish(EXPIRE.statement, values).await
     }
 }
 

@@ -41,6 +41,7 @@ mod query {
     pub(crate) mod cursor;
     pub(crate) mod row;
     pub(crate) mod session;
+    pub(crate) mod sweep;
     pub(crate) mod value;
 }
 

@@ -16,9 +16,9 @@ use symphony_protocols::sql::DatabaseError;
 use crate::lists::queue::FetchedFile;
 use crate::mails::outbox::is_asked_for;
 use crate::query::session::Parameters;
+use crate::query::sweep::{Sweep, sweep};
 use crate::query::value::{self, Values};
 use crate::store::Store;
-use crate::write;
 
 /// Most rows of `inbox`, and of mails that were sent or given up, unless they are kept for ever. They take some hundred
 /// megabytes each.
@@ -53,10 +53,12 @@ const UNREAD: &str = "
 
 /// A file may have 64 MB, and SQLite reads all pages that it frees. A feed's last list stays while it has a date ahead.
 /// Its headings may have a NUL, and PostgreSQL reads no JSON with one.
-const FILES: &str = r"
-    DELETE FROM files WHERE stored_at_ms >= $2 AND stored_at_ms < $3
-    AND sha256 NOT IN (SELECT sha256 FROM price_lists WHERE state IN ('waiting', 'held', 'accepted', 'storing'))
-    AND sha256 IN (
+const FILES: Sweep = sweep! {
+    change: "
+        DELETE FROM files WHERE stored_at_ms >= $2 AND stored_at_ms < $3
+        AND sha256 NOT IN (SELECT sha256 FROM price_lists WHERE state IN ('waiting', 'held', 'accepted', 'storing'))
+        AND sha256 IN",
+    rows: r"
         SELECT sha256 FROM files WHERE stored_at_ms >= $2 AND stored_at_ms < $3
         AND sha256 NOT IN (SELECT sha256 FROM price_lists WHERE state IN ('waiting', 'held', 'accepted', 'storing'))
         AND sha256 NOT IN (SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb))
@@ -64,70 +66,79 @@ const FILES: &str = r"
             SELECT 1 FROM (SELECT feed, CAST(replace(list, '\u0000', '\ufffd') AS JSON) AS list FROM last_lists) AS latest
             WHERE list ->> 'sha256' = files.sha256 AND list -> 'reading' ->> 'valid_until_ms' IS NOT NULL
             AND feed IN (SELECT name FROM definitions WHERE kind = 'feed' AND state <> 'removed'))
-        ORDER BY stored_at_ms LIMIT 4)";
+        ORDER BY stored_at_ms LIMIT 4",
+};
 
 /// An entry also gives its content a name in the list of files, for as long as a file would stay: from `$4` on.
-const LEDGER: &str = "
-    DELETE FROM file_ledger WHERE gone_at_ms >= $2 AND gone_at_ms < $3 AND stored_at_ms >= $2
-    AND (stored_at_ms < $4 OR NOT EXISTS (SELECT 1 FROM files WHERE files.sha256 = file_ledger.sha256))
-    AND (path, size, modified_at_ms, sha256) IN (
+const LEDGER: Sweep = sweep! {
+    change: "
+        DELETE FROM file_ledger WHERE gone_at_ms >= $2 AND gone_at_ms < $3 AND stored_at_ms >= $2
+        AND (stored_at_ms < $4 OR NOT EXISTS (SELECT 1 FROM files WHERE files.sha256 = file_ledger.sha256))
+        AND (path, size, modified_at_ms, sha256) IN",
+    rows: "
         SELECT path, size, modified_at_ms, sha256 FROM file_ledger
         WHERE gone_at_ms >= $2 AND gone_at_ms < $3 AND stored_at_ms >= $2
         AND (stored_at_ms < $4 OR NOT EXISTS (SELECT 1 FROM files WHERE files.sha256 = file_ledger.sha256))
         AND sha256 NOT IN (SELECT sha256 FROM price_lists WHERE state IN ('waiting', 'held', 'accepted', 'storing'))
         AND sha256 NOT IN (SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb))
-        ORDER BY gone_at_ms LIMIT 500)";
+        ORDER BY gone_at_ms LIMIT 500",
+};
 
 // These do the same from `$1` until before `$2`.
 
-const MESSAGES: &str = "
-    DELETE FROM inbox WHERE stored_at_ms >= $1 AND stored_at_ms < $2 AND message_id IN (
-        SELECT message_id FROM inbox WHERE stored_at_ms >= $1 AND stored_at_ms < $2 ORDER BY stored_at_ms LIMIT 500)";
+const MESSAGES: Sweep = sweep! {
+    change: "
+        DELETE FROM inbox WHERE stored_at_ms >= $1 AND stored_at_ms < $2 AND message_id IN",
+    rows: "
+        SELECT message_id FROM inbox WHERE stored_at_ms >= $1 AND stored_at_ms < $2 ORDER BY stored_at_ms LIMIT 500",
+};
 
-const SENT_MAILS: &str = "
-    DELETE FROM mails WHERE state = 'sent' AND settled_at_ms >= $1 AND settled_at_ms < $2 AND id IN (
+const SENT_MAILS: Sweep = sweep! {
+    change: "
+        DELETE FROM mails WHERE state = 'sent' AND settled_at_ms >= $1 AND settled_at_ms < $2 AND id IN",
+    rows: "
         SELECT id FROM mails WHERE state = 'sent' AND settled_at_ms >= $1 AND settled_at_ms < $2
-        AND created_at_ms >= $1 AND key <> $3 ORDER BY settled_at_ms LIMIT 500)";
+        AND created_at_ms >= $1 AND key <> $3 ORDER BY settled_at_ms LIMIT 500",
+};
 
-const DEAD_MAILS: &str = "
-    DELETE FROM mails WHERE state = 'dead' AND settled_at_ms >= $1 AND settled_at_ms < $2 AND id IN (
+const DEAD_MAILS: Sweep = sweep! {
+    change: "
+        DELETE FROM mails WHERE state = 'dead' AND settled_at_ms >= $1 AND settled_at_ms < $2 AND id IN",
+    rows: "
         SELECT id FROM mails WHERE state = 'dead' AND settled_at_ms >= $1 AND settled_at_ms < $2
-        AND created_at_ms >= $1 ORDER BY settled_at_ms LIMIT 500)";
+        AND created_at_ms >= $1 ORDER BY settled_at_ms LIMIT 500",
+};
 
 /// Without a mail server, mails are never tried. Those that nobody has asked for, such as one about a new leader, expire
 /// like those that were given up.
-const UNTRIED_MAILS: &str = concat!(
-    "
-    DELETE FROM mails WHERE state = 'waiting' AND attempts = 0 AND claimed_until_ms = 0
-    AND due_at_ms >= $1 AND due_at_ms < $2 AND id IN (
+const UNTRIED_MAILS: Sweep = sweep! {
+    change: "
+        DELETE FROM mails WHERE state = 'waiting' AND attempts = 0 AND claimed_until_ms = 0
+        AND due_at_ms >= $1 AND due_at_ms < $2 AND id IN",
+    rows: concat!("
         SELECT id FROM mails WHERE state = 'waiting' AND attempts = 0 AND claimed_until_ms = 0
-        AND due_at_ms >= $1 AND due_at_ms < $2 AND created_at_ms >= $1
-        AND NOT ",
-    is_asked_for!(),
-    " ORDER BY due_at_ms LIMIT 500)"
-);
+        AND due_at_ms >= $1 AND due_at_ms < $2 AND created_at_ms >= $1 AND NOT ", is_asked_for!(), "
+        ORDER BY due_at_ms LIMIT 500"),
+};
 
 /// The others wait. Those beyond the latest `$3` are given up, so that a person sees them before they expire.
-const SURPLUS_MAILS: &str = concat!(
-    "
-    UPDATE mails SET state = 'dead', settled_at_ms = $4,
-        last_error = 'it was never tried, and too many mails wait: name a mail server, or check the channel'
-    WHERE state = 'waiting' AND claimed_until_ms = 0 AND id IN (
+const SURPLUS_MAILS: Sweep = sweep! {
+    change: "
+        UPDATE mails SET state = 'dead', settled_at_ms = $4,
+            last_error = 'it was never tried, and too many mails wait: name a mail server, or check the channel'
+        WHERE state = 'waiting' AND claimed_until_ms = 0 AND id IN",
+    rows: concat!("
         SELECT id FROM mails WHERE state = 'waiting' AND attempts = 0 AND claimed_until_ms = 0
-        AND due_at_ms >= $1 AND due_at_ms < $2 AND created_at_ms >= $1
-        AND ",
-    is_asked_for!(),
-    " AND id <= (
-            SELECT id FROM mails WHERE state = 'waiting'
-            AND ",
-    is_asked_for!(),
-    " ORDER BY id DESC LIMIT 1 OFFSET $3)
-        ORDER BY due_at_ms LIMIT 500)"
-);
+        AND due_at_ms >= $1 AND due_at_ms < $2 AND created_at_ms >= $1 AND ", is_asked_for!(), "
+        AND id <= (SELECT id FROM mails WHERE state = 'waiting' AND ", is_asked_for!(), " ORDER BY id DESC LIMIT 1 OFFSET $3)
+        ORDER BY due_at_ms LIMIT 500"),
+};
 
 /// A file that comes again and again never expires. Its earlier lists go with their entries in the ledger.
-const REPEATED_LISTS: &str = "
-    DELETE FROM price_lists WHERE state IN ('stored', 'outdated', 'dismissed', 'refused') AND id IN (
+const REPEATED_LISTS: Sweep = sweep! {
+    change: "
+        DELETE FROM price_lists WHERE state IN ('stored', 'outdated', 'dismissed', 'refused') AND id IN",
+    rows: "
         SELECT id FROM price_lists AS list WHERE state IN ('stored', 'outdated', 'dismissed', 'refused')
         AND NOT EXISTS (
             SELECT 1 FROM file_ledger AS entry
@@ -135,7 +146,8 @@ const REPEATED_LISTS: &str = "
         AND EXISTS (
             SELECT 1 FROM price_lists AS later WHERE later.sha256 = list.sha256 AND later.feed = list.feed
             AND later.state = list.state AND later.id > list.id AND later.modified_at_ms >= list.modified_at_ms)
-        LIMIT 500)";
+        LIMIT 500",
+};
 
 impl Store {
     /// Returns the total size of all stored files, in bytes.
@@ -204,25 +216,21 @@ impl Store {
     }
 
     async fn give_up_surplus_mails(&self, token: &Token, since_ms: i64, before_ms: i64) -> Result<(), DatabaseError> {
-        if self.read(write::query_of(SURPLUS_MAILS)?, &[&since_ms, &before_ms, &WAITING_MAILS_MAX]).await?.is_empty() {
+        if self.read(SURPLUS_MAILS.query, &[&since_ms, &before_ms, &WAITING_MAILS_MAX]).await?.is_empty() {
             return Ok(());
         }
         let write = self.write(token).await?;
         let now_ms = write.now_ms;
-        let mails = write.finish(SURPLUS_MAILS, &[&since_ms, &before_ms, &WAITING_MAILS_MAX, &now_ms]).await?;
+        let mails =
+            write.finish(SURPLUS_MAILS.statement, &[&since_ms, &before_ms, &WAITING_MAILS_MAX, &now_ms]).await?;
         tracing::error!(mails, "too many alerts wait to be sent, so the oldest are given up: see the page Problems");
         Ok(())
     }
 
-    async fn delete_some(
-        &self,
-        token: &Token,
-        delete: &'static str,
-        values: Parameters<'_>,
-    ) -> Result<u64, DatabaseError> {
-        if self.read(write::query_of(delete)?, values).await?.is_empty() {
+    async fn delete_some(&self, token: &Token, delete: Sweep, values: Parameters<'_>) -> Result<u64, DatabaseError> {
+        if self.read(delete.query, values).await?.is_empty() {
             return Ok(0);
         }
-        self.write(token).await?.finish(delete, values).await
+        self.write(token).await?.finish(delete.statement, values).await
     }
 }

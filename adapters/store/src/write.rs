@@ -117,12 +117,3 @@ pub(crate) async fn fenced(mut session: Session) -> Result<DatabaseError, Databa
     session.connection.end("ROLLBACK").await?;
     Ok(DatabaseError::Fenced(leader))
 }
-
-/// Returns the `SELECT …` of a statement `DELETE … IN (SELECT …)`, in which a line break follows `IN (`.
-///
-/// Running that query first saves a write transaction while there is nothing to delete.
-pub(crate) fn query_of(delete: &'static str) -> Result<&'static str, DatabaseError> {
-    let query = delete.split_once("IN (\n").and_then(|(_, query)| query.strip_suffix(')'));
-    query
-        .ok_or_else(|| DatabaseError::Invalid(format!("this statement does not end with `IN (` and a query: {delete}")))
-}
