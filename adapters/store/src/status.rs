@@ -37,12 +37,6 @@ const RATES: [&str; 4] = [
      ORDER BY settled_at_ms DESC LIMIT $2) AS latest",
 ];
 
-const PROBLEMS: &str = "
-    SELECT COUNT(*) FROM (
-        SELECT 1 FROM dead_letters UNION ALL SELECT 1 FROM dead_files UNION ALL SELECT 1 FROM mails WHERE state = 'dead'
-        UNION ALL SELECT 1 FROM list_links WHERE error IS NOT NULL
-        UNION ALL SELECT 1 FROM price_lists WHERE state IN ('held', 'refused') LIMIT $1) AS problems";
-
 const DEAD: &str = "SELECT
     (SELECT COUNT(*) FROM (SELECT 1 FROM dead_letters LIMIT $1) AS first) AS letters,
     (SELECT COUNT(*) FROM (SELECT 1 FROM dead_files LIMIT $1) AS first) AS files,
@@ -102,11 +96,6 @@ impl Store {
         }
         let [messages, items, files, mails] = rates;
         Ok(Rates { messages, items, files, mails })
-    }
-
-    /// Returns the number of dead letters, mails and files, and of price lists that need an operator, up to `limit`.
-    pub async fn problem_count(&self, limit: u64) -> Result<u64, DatabaseError> {
-        Ok(self.read(PROBLEMS, &[&limit]).await?.value()?.unwrap_or_default())
     }
 
     /// Returns the numbers of dead letters, files and mails, each up to 10,000.

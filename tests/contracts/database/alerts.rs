@@ -256,7 +256,7 @@ async fn an_offer_that_passes_that_of_another_site_is_reported_once(url: String)
         database.store_items_with_alerts(&token, &[message], &rules).await.unwrap();
         assert_eq!(mails(&database, &token).await.len(), usize::from(is_reported), "{site} {price}");
     }
-    assert_eq!(database.items_with_gtin("00036000291452").await.unwrap().len(), 3);
+    assert_eq!(database.offers_of("mine").await.unwrap().0.len(), 3);
 }
 
 async fn a_digest_waits_for_its_time_and_keeps_its_changes(url: String) {

@@ -75,7 +75,7 @@ pub(super) fn run(started_at_ms: i64, gone: &[usize], result: Option<RunResult>)
 
 pub(super) async fn all(database: &Database) -> Vec<Change> {
     let query = ChangeQuery { limit: Some(200), ..ChangeQuery::default() };
-    database.change_feed(&query).await.unwrap().unwrap().rows
+    database.marked_change_feed(&query).await.unwrap().unwrap().0.rows
 }
 
 async fn kinds(database: &Database) -> Vec<(ChangeKind, i64)> {
@@ -200,7 +200,7 @@ async fn a_reader_of_the_feed_misses_and_repeats_nothing_beside_several_writers(
     let (mut seen, mut query) = (Vec::new(), ChangeQuery::default());
     loop {
         let is_written = writers.iter().all(tokio::task::JoinHandle::is_finished);
-        let feed = database.change_feed(&query).await.unwrap().unwrap();
+        let feed = database.marked_change_feed(&query).await.unwrap().unwrap().0;
         seen.extend(feed.rows.into_iter().map(|change| change.item_id));
         query.cursor = Some(feed.next);
         if is_written && !feed.more {
@@ -231,7 +231,7 @@ async fn feed_and_list_select_by_site_kind_and_item(url: String) {
         let (mut forward, mut backward) = (Vec::new(), Vec::new());
         let (mut query, mut more) = (first.clone(), true);
         while more {
-            let feed = database.change_feed(&query).await.unwrap().unwrap();
+            let feed = database.marked_change_feed(&query).await.unwrap().unwrap().0;
             forward.extend(feed.rows.iter().map(|change| change.id));
             (query.cursor, more) = (Some(feed.next), feed.more);
         }
@@ -256,8 +256,9 @@ async fn a_cursor_before_deleted_changes_or_after_the_last_is_refused(url: Strin
     assert_eq!(database.delete_changes(&token, stored_at_ms + 1).await.unwrap(), 2);
     database.store_items(&token, &[incoming(3), incoming(4)]).await.unwrap();
     let after = async |cursor: &str| {
-        let feed = database.change_feed(&ChangeQuery { cursor: Some(cursor.into()), ..ChangeQuery::default() }).await;
-        feed.map(|feed| feed.map(|feed| feed.rows.iter().map(|change| change.id).collect::<Vec<_>>()))
+        let feed =
+            database.marked_change_feed(&ChangeQuery { cursor: Some(cursor.into()), ..ChangeQuery::default() }).await;
+        feed.map(|feed| feed.map(|(feed, _)| feed.rows.iter().map(|change| change.id).collect::<Vec<_>>()))
     };
     for (cursor, ids) in [
         ("1", None),

@@ -47,7 +47,7 @@ async fn stream(store: &Store) -> Vec<Vec<Change>> {
     let mut pages = Vec::new();
     let mut query = ChangeQuery::default();
     loop {
-        let feed = store.change_feed(&query).await.unwrap().unwrap();
+        let feed = store.marked_change_feed(&query).await.unwrap().unwrap().0;
         pages.push(feed.rows);
         query.cursor = Some(feed.next);
         if !feed.more {

@@ -72,7 +72,7 @@ async fn read(database: &Database, path: &str, modified_at_ms: i64, content: Str
 /// Returns the number of all changes.
 async fn changes(database: &Database) -> usize {
     let now = ChangeQuery { cursor: Some("now".into()), ..ChangeQuery::default() };
-    database.change_feed(&now).await.unwrap().unwrap().next.parse().unwrap()
+    database.marked_change_feed(&now).await.unwrap().unwrap().0.next.parse().unwrap()
 }
 
 fn the_next_leader_completes_a_list(url: &str) {
@@ -181,7 +181,7 @@ fn only_a_list_in_order_changes_items(url: &str) {
         assert!(page(&format!("/app/files/{}/rows", list.sha256)).await.contains("Row 4, column C"));
 
         let (_, count, held) = outcome(13, rows(1..=4)).await;
-        assert_eq!((held.state, count, database.problem_count(9).await.unwrap()), (ListState::Held, 0, 1));
+        assert_eq!((held.state, count, database.held_or_refused_lists().await.unwrap().len()), (ListState::Held, 0, 1));
         let problems = page("/app/problems").await;
         for text in ["lacks 5 of", "also note: the goods at its end are gone"] {
             assert!(problems.contains(text), "{text}: {problems}");
@@ -288,7 +288,7 @@ fn a_list_that_means_something_else_waits(url: &str) {
         let next = others[0].replace("150,00", "140,00").replace("P2", "");
         assert_eq!(read(database, "/full.csv", 9, next).await.state, ListState::Stored);
         assert_eq!(offers(database).await, ["Pipe 30.00", "Pump 140.00"]);
-        assert_eq!(database.problem_count(9).await.unwrap(), 0);
+        assert_eq!(database.held_or_refused_lists().await.unwrap().len(), 0);
     });
 }
 

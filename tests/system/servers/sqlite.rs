@@ -89,7 +89,7 @@ async fn writers_take_turns(url: String) {
     let (database, token) = open_as_leader(&url).await;
     let batches: Vec<_> = (0..20).map(|number| [incoming(number)]).collect();
     try_join_all(batches.iter().map(|batch| database.store_items(&token, batch))).await.unwrap();
-    let feed = database.change_feed(&ChangeQuery::default()).await.unwrap().unwrap();
+    let feed = database.marked_change_feed(&ChangeQuery::default()).await.unwrap().unwrap().0;
     let stored: Vec<_> = feed.rows.into_iter().map(|change| change.item_id).collect();
     assert_eq!(stored, batches.into_iter().map(|[entry]| entry.item.id).collect::<Vec<_>>());
 }

@@ -32,12 +32,9 @@ struct OldestRow {
 impl Store {
     /// Returns the changes after a cursor, the oldest first. Returns none if retention has deleted some of them, or if
     /// the cursor is of a history that this database does not have.
-    pub async fn change_feed(&self, query: &ChangeQuery) -> Result<Option<ChangeFeed>, DatabaseError> {
-        Ok(self.marked_change_feed(query).await?.map(|(feed, _)| feed))
-    }
-
-    /// As [`Store::change_feed`], and returns `next` once more as `ID.MARK`. Such a cursor is also refused if its id
-    /// belongs to another change now, as after a restore. The mark is the time at which the change was stored.
+    ///
+    /// Also returns `next` as `ID.MARK`, where the mark is the time at which the change was stored. Such a cursor is refused
+    /// if its id belongs to another change now, as after a restore.
     pub async fn marked_change_feed(&self, query: &ChangeQuery) -> Result<Option<(ChangeFeed, String)>, DatabaseError> {
         let limit = cursor::limit(query.limit)?;
         let mut session = self.session().await?;

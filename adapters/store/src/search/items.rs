@@ -3,7 +3,6 @@
 use std::collections::HashMap;
 
 use symphony_model::{
-    change::OFFERS_MAX,
     gtin,
     item::{Item, weight::Weight},
     listing::{ItemSelection, ListedItem},
@@ -63,12 +62,6 @@ impl Store {
             }
             unread.retain(|id| !offers.contains_key(id));
         }
-    }
-
-    /// Returns up to [`OFFERS_MAX`] items with this [`symphony_model::gtin`] that are not gone.
-    pub async fn items_with_gtin(&self, gtin: &str) -> Result<Vec<ListedItem>, DatabaseError> {
-        let select = format!("{} WHERE gtin = $1 AND gone_at_ms IS NULL LIMIT $2", row::select(Order::ID));
-        row::items(&mut self.session().await?, select, Values::new(&[&gtin, &OFFERS_MAX])?).await
     }
 }
 
