@@ -2,7 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Response to `GET /v1/pipeline`: 200. Web nodes and managers report on all stages, a scraper on the first two.
+/// Response to `GET /v1/pipeline`: 200. Web nodes and managers report on all stages. A scraper reports on the first two, and
+/// also on `queue` and `files` while it cannot use them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct PipelineReport {
     /// The stages, in the order in which data pass them.

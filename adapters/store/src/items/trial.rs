@@ -69,7 +69,7 @@ impl Store {
         let Some(query) = self.dialect.locked_tables else { return Ok(()) };
         let tables = match scope {
             TrialScope::Items => ITEM_TABLES.to_owned(),
-            TrialScope::AllTables => migrations::tables().collect::<Vec<_>>().join(","),
+            TrialScope::AllTables => migrations::table_list(),
         };
         let Some(LockRow { name, process }) = self.read(query, &[&tables]).await?.first()? else { return Ok(()) };
 

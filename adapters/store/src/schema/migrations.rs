@@ -108,6 +108,11 @@ pub(crate) fn tables() -> impl Iterator<Item = &'static str> {
     names.chain(["changes_packed", BASE_TABLE, ADDITIONS_TABLE])
 }
 
+/// Returns the names of [`tables`] with commas between them, as the parameter of a statement.
+pub(crate) fn table_list() -> String {
+    tables().collect::<Vec<_>>().join(",")
+}
+
 #[cfg(test)]
 mod tests {
     use std::path::Path;

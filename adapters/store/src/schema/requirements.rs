@@ -51,7 +51,8 @@ pub(crate) async fn narrow_encoding(connection: &mut Connection) -> Result<Optio
 
 /// Checks that this account may read and write the rows of all of Symphony's tables that exist.
 pub(crate) async fn require_row_rights(connection: &mut Connection) -> Result<(), Obstacle> {
-    let missing: Vec<(String,)> = connection.query(sqlx::query(MISSING_RIGHTS).bind(tables())).await?.all()?;
+    let missing: Vec<(String,)> =
+        connection.query(sqlx::query(MISSING_RIGHTS).bind(migrations::table_list())).await?.all()?;
     if missing.is_empty() {
         return Ok(());
     }
@@ -65,7 +66,7 @@ pub(crate) async fn require_row_rights(connection: &mut Connection) -> Result<()
 
 /// Returns whether this account may run migrations on the existing tables.
 pub(crate) async fn may_migrate(connection: &mut Connection) -> Result<bool, Obstacle> {
-    Ok(connection.query(sqlx::query(MAY_MIGRATE).bind(tables())).await?.has_rows())
+    Ok(connection.query(sqlx::query(MAY_MIGRATE).bind(migrations::table_list())).await?.has_rows())
 }
 
 /// Converts an error of a migration, and says which right or extension of PostgreSQL is missing.
@@ -88,8 +89,4 @@ pub(crate) fn on_migration(error: MigrateError) -> Obstacle {
         _ => return obstacle,
     };
     Obstacle::lasting(obstacle.problem).at("cannot update the schema").with_remedy(remedy)
-}
-
-fn tables() -> String {
-    migrations::tables().collect::<Vec<_>>().join(",")
 }
