@@ -1,6 +1,7 @@
 //! The prices of a tracked product over time, whichever variant or address has had them.
 
 use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
 
 use super::{
     check_log::{Effect, LoggedCheck},
@@ -13,12 +14,6 @@ use crate::{alert::PriceMove, item::Money};
 
 /// Most steps that are kept. The oldest go first, but the lowest price stays.
 const STEPS_MAX: usize = 1000;
-
-/// The start of each step in the stored JSON. No other object there begins so, and a string would escape the quotes.
-const STEP_START: &str = r#"{"at_ms":"#;
-
-/// The start of [`History::change_ids`] there.
-const CHANGE_IDS_START: &str = r#""change_ids":["#;
 
 /// Steps that are parsed beside those that are drawn, because some may not count.
 const SPARE_STEPS: usize = 10;
@@ -44,6 +39,15 @@ pub struct History {
     /// The recent times in which the product was not read.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     gaps: Vec<Gap>,
+}
+
+/// The parts of a stored [`History`] that a chart needs, with the steps still unparsed.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct StoredSteps<'a> {
+    #[serde(borrow)]
+    steps: Vec<&'a RawValue>,
+    ignored: Vec<IgnoredPrice>,
 }
 
 /// The prices before the next step of a history.
@@ -219,18 +223,11 @@ impl History {
     /// Returns the last `count` [drawn steps](Self::drawn_steps) of a history in its stored form. Only its end is parsed:
     /// whether a step counts depends on no earlier one.
     pub fn latest_drawn_steps(json: &str, count: usize) -> serde_json::Result<Vec<PriceStep>> {
-        let first_step = json.find(STEP_START).unwrap_or(0);
-        let first_parsed = json.rmatch_indices(STEP_START).nth(count + SPARE_STEPS);
-        let mut end = json.to_owned();
-        end.drain(first_step..first_parsed.map_or(first_step, |(place, _)| place));
-        // There is an id for each step, and no chart needs them.
-        if let Some((before, ids)) = end.split_once(CHANGE_IDS_START)
-            && let Some((_, after)) = ids.split_once(']')
-        {
-            end = format!("{before}{CHANGE_IDS_START}]{after}");
-        }
+        let StoredSteps { steps, ignored } = serde_json::from_str(json)?;
+        let latest = steps.iter().skip(steps.len().saturating_sub(count + SPARE_STEPS));
+        let steps = latest.map(|step| serde_json::from_str(step.get())).collect::<Result<_, _>>()?;
 
-        let mut steps = serde_json::from_str::<Self>(&end)?.drawn_steps();
+        let mut steps = Self { steps, ignored, ..Self::default() }.drawn_steps();
         steps.drain(..steps.len().saturating_sub(count));
         Ok(steps)
     }

@@ -77,8 +77,10 @@ fn the_end_of_a_stored_history_has_the_same_steps_as_the_whole() {
     assert_eq!(History::latest_drawn_steps(&json, 5).unwrap(), whole[24..]);
     assert_eq!(History::latest_drawn_steps(&json, 40).unwrap(), whole);
     assert_eq!(History::latest_drawn_steps("{}", 5).unwrap(), []);
+    let other_layout = format!("{:#}", serde_json::to_value(&tracked.product.history).unwrap());
+    assert_eq!(History::latest_drawn_steps(&other_layout, 5).unwrap(), whole[24..]);
     // The earlier steps are not parsed.
-    assert_eq!(History::latest_drawn_steps(&json.replace("\"101.00\"", "?"), 5).unwrap(), whole[24..]);
+    assert_eq!(History::latest_drawn_steps(&json.replace("\"101.00\"", "[]"), 5).unwrap(), whole[24..]);
 }
 
 #[test]
