@@ -125,7 +125,7 @@ fn sqlite_code(error: &(dyn sqlx::error::DatabaseError + 'static)) -> Option<u32
 
 /// Returns the message. For a refused certificate, it says what to do.
 fn message(error: &sqlx::Error) -> String {
-    Refusal::find(error).map_or_else(|| error.to_string(), |refusal| refusal.to_string())
+    Refusal::find(error).map_or_else(|| error.to_string(), |refusal| refusal.with_code())
 }
 
 enum Cause {

@@ -11,6 +11,9 @@ use rustls::{CertificateError, Error as RustlsError};
 /// The last second that RFC 3339 can express.
 const END_OF_YEAR_9999: u64 = 253_402_300_799;
 
+/// Marks a refusal in the text of an error, so that the explanation can be reworded.
+const CODE: &str = "[tls-refused]";
+
 const IS_AUTHORITY: &str = "it is marked as that of an authority; give the server one with CA:FALSE, or add this one to \
                             the file of tls.ca";
 
@@ -65,11 +68,18 @@ impl Refusal {
         None
     }
 
-    /// Returns whether the error that another process reports has the text of a refusal.
+    /// Returns the explanation, followed by a code for [`Self::is_quoted_in`].
+    #[cfg(any(test, feature = "amqp", feature = "sql"))]
+    pub(crate) fn with_code(&self) -> String {
+        format!("{self} {CODE}")
+    }
+
+    /// Returns whether an error of the database or the queue has the code of a refusal. Such an error reaches other
+    /// processes only as text, in a report on health.
     #[doc(hidden)]
     #[must_use]
     pub fn is_quoted_in(error: &str) -> bool {
-        error.contains("the server's certificate") || error.contains(&Self::Plain.to_string())
+        error.contains(CODE)
     }
 
     fn from_rustls(error: &RustlsError) -> Option<Self> {
@@ -205,19 +215,9 @@ mod tests {
     }
 
     #[test]
-    fn each_refusal_is_recognised_in_a_longer_error() {
-        for refusal in [
-            Refusal::Authority,
-            Refusal::Name { expected: "a".into(), presented: Vec::new() },
-            Refusal::Name { expected: "a".into(), presented: vec!["b".into()] },
-            Refusal::Expired { at: String::new() },
-            Refusal::NotYetValid { at: String::new() },
-            Refusal::Certificate(IS_OUTDATED.into()),
-            Refusal::Plain,
-        ] {
-            assert!(Refusal::is_quoted_in(&format!("db1:5432: {refusal}")), "{refusal}");
-        }
-        assert!(!Refusal::is_quoted_in("db1:5432: connection refused"));
+    fn a_refusal_is_recognised_by_its_code_alone() {
+        assert!(Refusal::is_quoted_in(&format!("db1:5432: {}; retrying", Refusal::Plain.with_code())));
+        assert!(!Refusal::is_quoted_in("db1:5432: connection reset while reading the server's certificate"));
     }
 
     #[test]

@@ -251,7 +251,10 @@ pub(super) fn code(error: &lapin::Error) -> Option<u16> {
 pub(super) fn explain(error: &lapin::Error) -> String {
     match error.kind() {
         ErrorKind::ProtocolError(error) => error.get_message().to_string(),
-        ErrorKind::IOError(error) => tls::describe(&**error),
+        ErrorKind::IOError(error) => match tls::Refusal::find(&**error) {
+            Some(refusal) => refusal.with_code(),
+            None => tls::describe(&**error),
+        },
         _ => error.to_string(),
     }
 }
