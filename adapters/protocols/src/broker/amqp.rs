@@ -42,6 +42,8 @@ use futures_util::future::BoxFuture;
 use lapin::uri::AMQPUri;
 use tokio::{sync::watch, time::timeout};
 
+#[doc(hidden)]
+pub use self::topology::{QueueArgument, queue_arguments};
 use self::{
     consumer::AmqpConsumer,
     link::Link,

@@ -7,6 +7,7 @@ use lapin::{
     options::{QueueBindOptions, QueueDeclareOptions},
     types::{AMQPValue, FieldTable, ShortString},
 };
+use serde::Serialize;
 
 use crate::{
     broker::{BrokerError, Depth},
@@ -84,7 +85,7 @@ impl Topology {
             ShortString::try_new(name).map_err(|error| BrokerError::Configuration(format!("queue name: {error}")))
         };
         let requests = short(format!("{queue}.requests")).or_else(|_| short(format!("{queue}.req")))?;
-        Ok(Self { queue: short(queue.to_owned())?, dead: short(format!("{queue}.dead"))?, requests, exchange: None })
+        Ok(Self { queue: short(queue.to_owned())?, dead: short(dead_name(queue))?, requests, exchange: None })
     }
 
     /// Names the exchange to which the queue is to be bound.
@@ -204,18 +205,43 @@ impl Topology {
         table([("x-queue-type", text("quorum")), ("x-delivery-limit", AMQPValue::LongLongInt(DEAD_DELIVERY_LIMIT))])
     }
 
-    /// At-least-once dead-lettering (since RabbitMQ 3.10): a message that RabbitMQ itself rejects stays in this queue
-    /// until the dead-letter queue has it. It requires the overflow policy `reject-publish`.
     fn arguments(&self) -> FieldTable {
-        table([
-            ("x-queue-type", text("quorum")),
-            ("x-dead-letter-exchange", text("")),
-            ("x-dead-letter-routing-key", text(self.dead.as_str())),
-            ("x-dead-letter-strategy", text("at-least-once")),
-            ("x-overflow", text("reject-publish")),
-            ("x-delivery-limit", AMQPValue::LongLongInt(DELIVERY_LIMIT)),
-        ])
+        table(queue_arguments(self.queue.as_str()).map(|(name, argument)| match argument {
+            QueueArgument::Text(value) => (name, text(&value)),
+            QueueArgument::Number(value) => (name, AMQPValue::LongLongInt(value)),
+        }))
     }
+}
+
+/// The value of an argument of a queue.
+#[derive(Debug, Serialize)]
+#[serde(untagged)]
+pub enum QueueArgument {
+    /// A long string of AMQP.
+    Text(String),
+    /// A 64-bit integer.
+    Number(i64),
+}
+
+/// Returns the arguments of the queue with this name. Whoever else creates it must use the same, or the roles refuse it.
+///
+/// They ask for at-least-once dead-lettering (since RabbitMQ 3.10): a message that RabbitMQ itself rejects stays in this
+/// queue until the dead-letter queue has it. That requires the overflow policy `reject-publish`.
+#[must_use]
+pub fn queue_arguments(queue: &str) -> [(&'static str, QueueArgument); 6] {
+    let text = |value: &str| QueueArgument::Text(value.to_owned());
+    [
+        ("x-queue-type", text("quorum")),
+        ("x-dead-letter-exchange", text("")),
+        ("x-dead-letter-routing-key", QueueArgument::Text(dead_name(queue))),
+        ("x-dead-letter-strategy", text("at-least-once")),
+        ("x-overflow", text("reject-publish")),
+        ("x-delivery-limit", QueueArgument::Number(DELIVERY_LIMIT)),
+    ]
+}
+
+fn dead_name(queue: &str) -> String {
+    format!("{queue}.dead")
 }
 
 /// Declares a queue on a channel of its own, because a refusal closes the channel.

@@ -1,11 +1,12 @@
 //! RabbitMQ's definitions: one virtual host, the account of the roles, perhaps one for publishers, and no guest.
 
-use std::io;
+use std::{collections::BTreeMap, io};
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 use symphony_config as config;
+use symphony_protocols::broker::amqp::queue_arguments;
 
 /// Bytes of salt that RabbitMQ puts before a password.
 const SALT_SIZE: usize = 4;
@@ -28,14 +29,7 @@ pub(super) fn definitions(account: &str, password: &str, publisher_password: Opt
 
     // A binding needs its queue. The roles refuse one with other arguments than their own.
     let queue = config::Broker::default().queue;
-    let arguments = json!({
-        "x-queue-type": "quorum",
-        "x-dead-letter-exchange": "",
-        "x-dead-letter-routing-key": format!("{queue}.dead"),
-        "x-dead-letter-strategy": "at-least-once",
-        "x-overflow": "reject-publish",
-        "x-delivery-limit": 1000,
-    });
+    let arguments = BTreeMap::from(queue_arguments(&queue));
     let definitions = json!({
         "users": [roles, user(PUBLISHER, publisher_password)?],
         "vhosts": vhosts,
