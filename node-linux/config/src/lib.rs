@@ -16,9 +16,9 @@
 //! - `section`, `alerts`: every setting, with its default.
 //! - `validate`: the checks of values.
 //! - `load`, `tree`, `environment`, `secret_file`, `deserialize`: merge file, variables and flags into a [`Config`].
-//! - `definition`: sites, feeds and rules as JSON, for the database and the API. `public`: which hosts are private.
-//! - `link`: the request for the list of a feed with a `url`. `account`: user and password in a URL.
-//! - `error`, `origin`, `known`, `secrecy`: messages that name the line of a mistake, and the key that was meant.
+//! - `definition`: sites, feeds and rules as JSON, for the database and the API. `mistake`: why a request is refused.
+//! - `public_hosts`: which hosts are private. `feed_download`: the request for the list of a feed with a `url`.
+//! - `error`, `origin`, `known_keys`, `secrecy`: messages that name the line of a mistake, and the key that was meant.
 //! - `compat`: keys, limits and names in `log.filter` of earlier releases. A module that moves needs a row there.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
@@ -37,6 +37,7 @@ mod known_keys;
 pub mod limit;
 mod load;
 mod mail;
+mod mistake;
 mod origin;
 mod path;
 mod pattern;
@@ -62,6 +63,7 @@ pub use self::{
     ftp::{ftp_client, ftp_server},
     load::{Loaded, Setting, Sources},
     mail::{is_sender, mail_client},
+    mistake::Mistake,
     pattern::PathPattern,
     public_hosts::{is_listed, is_local, is_public, is_public_host, is_public_without_fields},
     role::Role,

@@ -11,7 +11,7 @@ use url::Url;
 
 use super::{feed_settings, without_account, without_query};
 use crate::{
-    AlertSettings, Config, Site, deserialize,
+    AlertSettings, Config, Mistake, Site, deserialize,
     error::Problem,
     is_listed, is_public_host,
     origin::Origin,
@@ -33,8 +33,8 @@ const REMEDY: &str = "to allow that, start `symphony serve` with --private-netwo
 /// `config` is that of the leader.
 ///
 /// # Errors
-/// All problems in words, without secrets.
-pub fn checked(kind: Kind, mut keys: Map<String, Value>, before: &Value, config: &Config) -> Result<Value, String> {
+/// All mistakes as one, without secrets.
+pub fn checked(kind: Kind, mut keys: Map<String, Value>, before: &Value, config: &Config) -> Result<Value, Mistake> {
     keys.retain(|_, value| !value.is_null());
     refuse_files_and_accounts(&keys)?;
     keep_secrets(&mut keys, before)?;
@@ -45,11 +45,11 @@ pub fn checked(kind: Kind, mut keys: Map<String, Value>, before: &Value, config:
         Kind::Rule => (json!({"alerts": [keys]}), 2),
     };
     let tree = document.as_object().map(table).unwrap_or_default();
-    let mut own: Config = deserialize::from_table(tree.clone()).map_err(|error| words(&[error.into()], depth))?;
+    let mut own: Config = deserialize::from_table(tree.clone()).map_err(|error| joined(&[error.into()], depth))?;
     own.ftp.depth = config.ftp.depth;
     let problems = validate::problems_of_definitions(&own, &tree);
     if !problems.is_empty() {
-        return Err(words(&problems, depth));
+        return Err(joined(&problems, depth));
     }
     check_name(kind, &name)?;
     own.scraper.sites.iter().try_for_each(|site| check_reach(site, config))?;
@@ -61,30 +61,33 @@ pub fn checked(kind: Kind, mut keys: Map<String, Value>, before: &Value, config:
 }
 
 /// These checks come first, because the errors of others quote the value.
-fn refuse_files_and_accounts(keys: &Map<String, Value>) -> Result<(), String> {
+fn refuse_files_and_accounts(keys: &Map<String, Value>) -> Result<(), Mistake> {
     let headers = match keys.get("headers") {
         Some(Value::Object(headers)) => Some(headers),
-        Some(_) => return Err("headers: expected a table of names and values".into()),
+        Some(_) => return Err(Mistake::new("headers", "expected a table of names and values")),
         None => None,
     };
     if let Some(key) = keys.keys().chain(headers.into_iter().flat_map(Map::keys)).find(|key| key.ends_with("_file")) {
-        return Err(format!("{key}: only a configuration file may read a value from a file; give the value itself"));
+        return Err(Mistake::new(key, "only a configuration file may read a value from a file; give the value itself"));
     }
     let start =
         keys.get("start").map_or(&[][..], |start| start.as_array().map_or(std::slice::from_ref(start), Vec::as_slice));
     if start.iter().filter_map(Value::as_str).any(|address| without_account(address).is_some()) {
-        return Err("start: the scraper sends no user and password of an address; set headers.Authorization".into());
+        return Err(Mistake::new(
+            "start",
+            "the scraper sends no user and password of an address; set headers.Authorization",
+        ));
     }
     Ok(())
 }
 
 /// Replaces each placeholder by its secret. Headers and passwords are kept only for the servers that have got them before.
-fn keep_secrets(keys: &mut Map<String, Value>, before: &Value) -> Result<(), String> {
+fn keep_secrets(keys: &mut Map<String, Value>, before: &Value) -> Result<(), Mistake> {
     let keep = |key: &str, value: &mut Value, kept: Option<&Value>| {
         if *value == PLACEHOLDER {
-            *value = kept.cloned().ok_or_else(|| format!("{key}: there is no secret to keep; give its value"))?;
+            *value = kept.cloned().ok_or_else(|| Mistake::new(key, "there is no secret to keep; give its value"))?;
         }
-        Ok::<_, String>(())
+        Ok::<_, Mistake>(())
     };
     for key in ["proxy", "webhook"] {
         keys.get_mut(key).map_or(Ok(()), |value| keep(key, value, before.get(key)))?;
@@ -92,7 +95,7 @@ fn keep_secrets(keys: &mut Map<String, Value>, before: &Value) -> Result<(), Str
     if let Some(urls) = keys.get_mut("notify") {
         destination::reveal(urls, before.get("notify"));
         if urls.to_string().contains(PLACEHOLDER) {
-            return Err("notify: a hidden URL is not one of this rule; give it again".into());
+            return Err(Mistake::new("notify", "a hidden URL is not one of this rule; give it again"));
         }
     }
     if let (Some(url), Some(Value::String(kept))) = (keys.get_mut("url"), before.get("url"))
@@ -105,7 +108,7 @@ fn keep_secrets(keys: &mut Map<String, Value>, before: &Value) -> Result<(), Str
         || keys.get("proxy").is_some_and(|proxy| Some(proxy) != before.get("proxy"));
     let keep_for_host = |key: &str, value: &mut Value, kept: Option<&Value>| {
         if *value == PLACEHOLDER && kept.is_some() && is_redirected {
-            return Err(format!("{key}: a secret is not sent to another host or proxy; give its value again"));
+            return Err(Mistake::new(key, "a secret is not sent to another host or proxy; give its value again"));
         }
         keep(key, value, kept)
     };
@@ -124,21 +127,23 @@ fn origins(keys: &Map<String, Value>) -> Vec<url::Origin> {
 }
 
 /// The name is a part of URLs, and that of a site is a part of file names.
-fn check_name(kind: Kind, name: &str) -> Result<(), String> {
+fn check_name(kind: Kind, name: &str) -> Result<(), Mistake> {
     let is_plain = !matches!(name, "" | "." | "..") && !name.contains(char::is_control);
     match kind {
         Kind::Site if name.len() > SITE_NAME_SIZE_MAX || file_name(name).is_none() => {
-            Err(format!("name: needs a letter or a digit, and at most {SITE_NAME_SIZE_MAX} characters"))
+            Err(Mistake::new("name", format!("needs a letter or a digit, and at most {SITE_NAME_SIZE_MAX} characters")))
         }
-        Kind::Rule if name.starts_with("alerts[") => Err("name: this is for the rules of a file without a name".into()),
+        Kind::Rule if name.starts_with("alerts[") => {
+            Err(Mistake::new("name", "this is for the rules of a file without a name"))
+        }
         _ if !is_plain || name.len() > RULE_NAME_SIZE_MAX => {
-            Err(format!("name: expected a name of 1 to {RULE_NAME_SIZE_MAX} bytes"))
+            Err(Mistake::new("name", format!("expected a name of 1 to {RULE_NAME_SIZE_MAX} bytes")))
         }
         _ => Ok(()),
     }
 }
 
-fn check_reach(site: &Site, config: &Config) -> Result<(), String> {
+fn check_reach(site: &Site, config: &Config) -> Result<(), Mistake> {
     let start: Vec<_> = site.start.iter().filter_map(|start| Url::parse(start).ok()).collect();
     if site
         .start
@@ -147,25 +152,25 @@ fn check_reach(site: &Site, config: &Config) -> Result<(), String> {
         .chain(start.iter().map(|url| url.as_str().len()))
         .any(|len| len > ADDRESS_SIZE_MAX)
     {
-        Err(format!("start: an address has at most {ADDRESS_SIZE_MAX} bytes"))
+        Err(Mistake::new("start", format!("an address has at most {ADDRESS_SIZE_MAX} bytes")))
     } else if config.api.private_network {
         Ok(())
     } else if let Some(url) = start.iter().find(|url| !may_reach(url, config)) {
         Err(refusal_of_host("start", url))
     } else if site.private_network {
-        Err(format!("private_network: the site would reach private addresses; {REMEDY}"))
+        Err(Mistake::new("private_network", format!("the site would reach private addresses; {REMEDY}")))
     } else if site.proxy.is_some() {
-        Err(format!("proxy: through a proxy, the site could reach private addresses; {REMEDY}"))
+        Err(Mistake::new("proxy", format!("through a proxy, the site could reach private addresses; {REMEDY}")))
     } else {
         Ok(())
     }
 }
 
-fn check_reach_of_link(feed: &FeedSettings, config: &Config) -> Result<(), String> {
+fn check_reach_of_link(feed: &FeedSettings, config: &Config) -> Result<(), Mistake> {
     match feed.url.as_ref().and_then(|url| Url::parse(url.expose()).ok()).filter(|_| !config.api.private_network) {
         Some(url) if !may_reach(&url, config) => Err(refusal_of_host("url", &url)),
         Some(_) if feed.private_network => {
-            Err(format!("private_network: the feed would reach private addresses; {REMEDY}"))
+            Err(Mistake::new("private_network", format!("the feed would reach private addresses; {REMEDY}")))
         }
         _ => Ok(()),
     }
@@ -175,27 +180,27 @@ fn may_reach(url: &Url, config: &Config) -> bool {
     is_public_host(url) || is_listed(url, &config.api.private_hosts)
 }
 
-fn refusal_of_host(key: &str, url: &Url) -> String {
-    format!(
-        "{key}: {} is in a private network; {REMEDY}. To allow only this host, add it to api.private_hosts (with Docker \
+fn refusal_of_host(key: &str, url: &Url) -> Mistake {
+    let reason = format!(
+        "{} is in a private network; {REMEDY}. To allow only this host, add it to api.private_hosts (with Docker \
          Compose: SYMPHONY_PRIVATE_HOSTS)",
         url.host_str().unwrap_or_default()
-    )
+    );
+    Mistake::new(key, reason)
 }
 
-/// Describes problems by their keys below the `depth` of the entry.
-fn words(problems: &[Problem], depth: usize) -> String {
-    let line = |problem: &Problem| {
-        let key = problem.path.segments().iter().skip(depth).map(|segment| match segment {
+/// Joins problems into one mistake, which has the key of the first. Keys begin below the `depth` of the entry.
+fn joined(problems: &[Problem], depth: usize) -> Mistake {
+    let mistake = |problem: &Problem| {
+        let segments = problem.path.segments().iter().skip(depth).map(|segment| match segment {
             Segment::Key(key) => format!(".{key}"),
             Segment::Index(index) => format!("[{index}]"),
         });
-        match key.collect::<String>().strip_prefix('.') {
-            Some(key) => format!("{key}: {}", problem.message),
-            None => problem.message.clone(),
-        }
+        let key = segments.collect::<String>().strip_prefix('.').map(without_secrets);
+        Mistake { key, reason: without_secrets(&problem.message) }
     };
-    without_secrets(&problems.iter().map(line).collect::<Vec<_>>().join("; "))
+    let join = |first: Mistake, next: Mistake| Mistake { reason: format!("{}; {next}", first.reason), ..first };
+    problems.iter().map(mistake).reduce(join).unwrap_or_else(|| Mistake::without_key("the settings are invalid"))
 }
 
 fn table(keys: &Map<String, Value>) -> Table {
@@ -223,7 +228,7 @@ fn untyped(value: &Value) -> tree::Value {
 mod tests {
     use super::*;
 
-    fn site(more: &Value, before: &Value, private_network: bool) -> Result<Value, String> {
+    fn site(more: &Value, before: &Value, private_network: bool) -> Result<Value, Mistake> {
         let mut keys = json!({"name": "a", "start": ["https://a.example/"]}).as_object().unwrap().clone();
         keys.extend(more.as_object().unwrap().clone());
         let mut config = Config::default();
@@ -248,7 +253,7 @@ mod tests {
             (json!({"start": "https://me:hush@a.example/"}), "start"),
         ] {
             let error = site(&more, &Value::Null, true).unwrap_err();
-            assert!(error.starts_with(&format!("{key}: ")) && !error.contains("hush"), "{error}");
+            assert!(error.key.as_deref() == Some(key) && !error.to_string().contains("hush"), "{error}");
         }
     }
 
@@ -261,7 +266,7 @@ mod tests {
         }
     }
 
-    fn feed(more: &Value, before: &Value) -> Result<Value, String> {
+    fn feed(more: &Value, before: &Value) -> Result<Value, Mistake> {
         let mut keys = json!({"name": "a", "url": "https://a.example/list?key=hush"}).as_object().unwrap().clone();
         keys.extend(more.as_object().unwrap().clone());
         checked(Kind::Feed, keys, before, &Config::default())
@@ -282,7 +287,7 @@ mod tests {
             (json!({"every": "0s"}), "every"),
         ] {
             let error = feed(&more, &Value::Null).unwrap_err();
-            assert!(error.starts_with(&format!("{key}: ")) && !error.contains("hush"), "{error}");
+            assert!(error.key.as_deref() == Some(key) && !error.to_string().contains("hush"), "{error}");
         }
     }
 
@@ -295,7 +300,7 @@ mod tests {
         assert!(before.to_string().matches("hush").count() == 3 && !shown.to_string().contains("hush"), "{shown}");
         assert_eq!(feed(&shown, &before), Ok(before.clone()));
         shown["url"] = json!("https://b.example/list");
-        assert!(feed(&shown, &before).unwrap_err().starts_with("password: "));
+        assert_eq!(feed(&shown, &before).unwrap_err().key.unwrap(), "password");
     }
 
     #[test]

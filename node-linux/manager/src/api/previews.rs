@@ -12,7 +12,7 @@ use futures_util::future::BoxFuture;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 use symphony_client::WebClient;
-use symphony_config::{AlertSettings, Config, Site, definition::checked, list_link, mail_client};
+use symphony_config::{AlertSettings, Config, Mistake, Site, definition::checked, list_link, mail_client};
 use symphony_model::{
     alert::Recipients,
     definition::{Kind, SettingsRequest},
@@ -101,7 +101,7 @@ impl Previews {
         let before = self.stored(kind, &name).await?.unwrap_or_default();
         let config = self.config.clone();
         let settings = task::blocking(move || checked(kind, keys, &before, &config)).await;
-        settings.map_err(|error| error.to_string()).flatten().map_err(Problem::unprocessable)
+        Ok(settings.map_err(|error| Problem::unprocessable(error.to_string()))??)
     }
 
     async fn read_site(&self, settings: &Value, progress: Option<&ProgressSender>) -> Result<SitePreview, Problem> {
@@ -142,9 +142,9 @@ async fn link(
 ) -> Result<Json<Upload>, Problem> {
     let Previews { fetchers, config, tls, database, client, known_leader, .. } = &*previews;
     let feed = FeedSettings::deserialize(previews.checked(Kind::Feed, keys).await?).ok();
-    let link = feed.as_ref().and_then(list_link).ok_or_else(|| Problem::unprocessable("url: give the address"))?;
+    let link = feed.as_ref().and_then(list_link).ok_or_else(|| Mistake::new("url", "give the address"))?;
     let link = link.limited_to(&config.api.reach());
-    let failed = |reason: &str| Problem::unprocessable(format!("url: the list cannot be fetched: {reason}"));
+    let failed = |reason: &str| Problem::from(Mistake::new("url", format!("the list cannot be fetched: {reason}")));
     let _permit = LINKS.acquire().await;
     let fetched = timeout(LINK_TIMEOUT, (fetchers.download)(&link, &LinkValidators::default(), tls)).await;
     let fetched = fetched.map_err(|_| failed("it takes too long"))?.map_err(|failure| failed(&failure.reason))?;

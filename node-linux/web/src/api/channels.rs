@@ -8,6 +8,7 @@ use axum::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use symphony_config::Mistake;
 use symphony_model::alert::{Destination, UsualChannel, destination};
 use symphony_pipeline::problem::read_failed;
 use symphony_protocols::http::Problem;
@@ -102,13 +103,14 @@ async fn set(
     let fence = authority::leading(&web.leadership.current())?;
     settings::check_name(&name)?;
     if let Some(Err(reason)) = url.as_deref().map(Destination::parse) {
-        return Err(Problem::unprocessable(format!("url: {reason}")));
+        return Err(Mistake::new("url", reason).into());
     }
     let edit = |channels: &mut Vec<UsualChannel>| {
         let own = channels.iter().find(|channel| channel.name == name);
-        let url = url.or(own.map(|own| own.url.clone())).ok_or("url: give the URL of the channel".to_owned())?;
+        let url =
+            url.or(own.map(|own| own.url.clone())).ok_or_else(|| Mistake::new("url", "give the URL of the channel"))?;
         if own.is_none() && channels.len() >= CHANNELS_MAX {
-            return Err(format!("there are {CHANNELS_MAX} channels already; remove one"));
+            return Err(Mistake::without_key(format!("there are {CHANNELS_MAX} channels already; remove one")));
         }
         let ChannelUses { alerts, problems, instead_of_mail } = uses;
         channels.retain(|channel| channel.name != name);
@@ -117,7 +119,7 @@ async fn set(
         Ok(StatusCode::NO_CONTENT)
     };
     let edited = web.database.edit_usual_channels(&fence, edit).await;
-    edited.map_err(|error| failure::write_failed(&web, &fence, &error))?.map_err(Problem::unprocessable)
+    edited.map_err(|error| failure::write_failed(&web, &fence, &error))?.map_err(Problem::from)
 }
 
 async fn remove(State(web): State<WebState>, Path(name): Path<String>) -> Result<StatusCode, Problem> {

@@ -10,6 +10,7 @@ use axum::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use symphony_config::Mistake;
 use symphony_model::listing::{
     comparison::{Comparison, ComparisonSelection},
     sources::{ListedSource, SourceRole},
@@ -157,7 +158,7 @@ async fn set_match(
     let MatchRequest { with } =
         MatchRequest::deserialize(keys).map_err(|error| Problem::unprocessable(error.to_string()))?;
     if with.as_ref() == Some(&item) {
-        return Err(Problem::unprocessable("with: this is the item itself; name another"));
+        return Err(Mistake::new("with", "this is the item itself; name another").into());
     }
     choose(&web, &item, with.as_deref().map_or(MatchChoice::Apart, MatchChoice::With)).await
 }

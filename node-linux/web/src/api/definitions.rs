@@ -173,8 +173,7 @@ async fn put(
     let config = web.config.clone();
     // Compiling patterns may take long.
     let settings = task::blocking(move || checked(kind, keys, &before, &config)).await;
-    let settings = settings.map_err(|_| Problem::unprocessable("the settings cannot be read"))?;
-    let settings = settings.map_err(Problem::unprocessable)?;
+    let settings = settings.map_err(|_| Problem::unprocessable("the settings cannot be read"))??;
     let new_name = name_in(&settings).unwrap_or_default().to_owned();
     let response = change(&web, kind, &[&name, &new_name], |it| it.put(kind, &name, settings, expected)).await?;
     let status = if expected == Expected::Absent { StatusCode::CREATED } else { StatusCode::OK };

@@ -251,13 +251,13 @@ fn prepare(wanted: WantedSite, names: &mut SiteNames, config: &Config) -> Result
 
     site.name = site.name.or_else(|| names.suggest(&url, is_product));
     let name = site.name.clone().unwrap_or_default();
-    let site = checked(Kind::Site, site.into(), &Value::Null, config).map_err(omit)?;
+    let site = checked(Kind::Site, site.into(), &Value::Null, config).map_err(|mistake| omit(mistake.to_string()))?;
     let rule = rule.map(|mut rule| {
         rule.name = Some(name.clone());
         rule.site = Some(name.clone());
         checked(Kind::Rule, rule.into(), &Value::Null, config)
     });
-    let rule = rule.transpose().map_err(omit)?;
+    let rule = rule.transpose().map_err(|mistake| omit(mistake.to_string()))?;
     if !names.take(&name, url, is_product) {
         return Err(omit(format!("the name {name} is taken")));
     }

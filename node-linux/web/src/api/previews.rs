@@ -133,7 +133,7 @@ fn read<T: DeserializeOwned>(
 ) -> Result<T, Problem> {
     keys.retain(|key, _| !UNUSED_KEYS.contains(&key.as_str()));
     keys.insert("name".into(), "preview".into());
-    let settings = checked(kind, keys, &Value::Null, &web.config).map_err(Problem::unprocessable)?;
+    let settings = checked(kind, keys, &Value::Null, &web.config)?;
     T::deserialize(settings).map_err(|error| Problem::unprocessable(error.to_string()))
 }
 

@@ -10,6 +10,7 @@ use axum::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use symphony_config::Mistake;
 use symphony_pipeline::{
     access::{self, TOKEN_PREFIX},
     preferences::{General, MailServer},
@@ -119,7 +120,7 @@ pub(crate) fn routes() -> Routes<WebState> {
 pub(crate) fn check_name(name: &str) -> Result<(), Problem> {
     let is_plain = !matches!(name.trim(), "" | "." | "..") && !name.contains(char::is_control);
     let fits = is_plain && name.chars().count() <= NAME_LEN_MAX;
-    if fits { Ok(()) } else { Err(Problem::unprocessable(format!("name: expected 1 to {NAME_LEN_MAX} characters"))) }
+    if fits { Ok(()) } else { Err(Mistake::new("name", format!("expected 1 to {NAME_LEN_MAX} characters")).into()) }
 }
 
 async fn get_general(State(web): State<WebState>) -> Result<Json<General>, Problem> {
@@ -134,7 +135,7 @@ async fn set_general(
     // By itself, serde would take a list for the struct too.
     let general = Parsed::<General>::deserialize(keys).map_err(|error| Problem::unprocessable(error.to_string()))?;
     let fence = authority::leading(&web.leadership.current())?;
-    let general = general.accept("request").checked().map_err(Problem::unprocessable)?;
+    let general = general.accept("request").checked()?;
     let stored = web.database.set_preference(&fence, General::NAME, &general).await;
     stored.map_err(|error| failure::write_failed(&web, &fence, &error))?;
     web.general.send_replace(general);
@@ -150,7 +151,7 @@ async fn set_mail(State(web): State<WebState>, JsonBody(server): JsonBody<MailSe
     let fence = authority::leading(&web.leadership.current())?;
     let failed = |error| failure::write_failed(&web, &fence, &error);
     let before = web.database.preference(MailServer::NAME).await.map_err(failed)?;
-    let server = server.checked(before).map_err(Problem::unprocessable)?;
+    let server = server.checked(before)?;
     web.database.set_mail_server(&fence, Some(&server)).await.map_err(failed)?;
     // Mails that the former server has not taken would wait for up to an hour.
     web.database.hurry_mails(&fence).await.map_err(failed)?;

@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use axum::{Json, extract::State};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use symphony_config::Mistake;
 use symphony_model::{
     definition::{Kind, SiteTable},
     watchlist::{TrackedProduct, TrackedSite},
@@ -95,7 +96,7 @@ pub(super) async fn run(
         }
         ProductAction::Tag | ProductAction::Untag => {
             let tag = tag.as_deref().map(str::trim).filter(|tag| !tag.is_empty());
-            let tag = tag.ok_or_else(|| Problem::unprocessable("tag: give the tag"))?;
+            let tag = tag.ok_or_else(|| Mistake::new("tag", "give the tag"))?;
             set_tag(&writer, &products, tag, action == ProductAction::Tag).await?;
         }
         ProductAction::Remove => {

@@ -6,6 +6,7 @@ use axum::{
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use symphony_config::Mistake;
 use symphony_model::{
     definition::{Catalog, Kind},
     item::Money,
@@ -76,7 +77,7 @@ pub(crate) fn own_title(text: &str) -> Option<String> {
 /// Reads the least fall of an alert. An empty text stands for none.
 pub(crate) fn parse_least_fall(text: &str) -> Result<f64, Problem> {
     let percent = if text.is_empty() { Ok(0.0) } else { typed_percentage(text) };
-    percent.map_err(|reason| Problem::unprocessable(format!("least_fall: {reason}")))
+    percent.map_err(|reason| Mistake::new("least_fall", reason).into())
 }
 
 pub(super) async fn patch(
@@ -129,7 +130,7 @@ pub(super) async fn patch(
 
 /// Reads the address to which a product moves, as people paste it.
 fn new_address(writer: &Writer<'_>, site: &TrackedSite, text: &str) -> Result<Url, Problem> {
-    let refuse = |reason: String| Problem::unprocessable(format!("url: {reason}"));
+    let refuse = |reason: String| Problem::from(Mistake::new("url", reason));
     let urls = urls::find_all(text).map_err(refuse)?;
     let [url] = urls.as_slice() else { return Err(refuse("give the address of one page".to_owned())) };
 
@@ -148,7 +149,7 @@ fn conditions(product: &ProductView, request: &AlertRequest) -> Result<ProductAl
         text if text == product.alert.target.as_ref().map(target_text).as_deref() => Ok(product.alert.target.clone()),
         text => text.map(|text| parse_target(text, currency)).transpose(),
     };
-    let target = target.map_err(|reason| Problem::unprocessable(format!("target: {reason}")))?;
+    let target = target.map_err(|reason| Mistake::new("target", reason))?;
     let least_fall = request.least_fall.map(|least| parse_least_fall(&least.to_string())).transpose()?;
     let AlertRequest { rises, back_in_stock, .. } = *request;
     // Whoever enters a new percentage wants to hear of such falls.
@@ -158,7 +159,7 @@ fn conditions(product: &ProductView, request: &AlertRequest) -> Result<ProductAl
 
 /// Reads a price that the product's history has. `key` names it in an error.
 async fn known_price(web: &WebState, product: &ProductView, key: &str, text: &str) -> Result<Money, Problem> {
-    let refusal = |reason: String| Problem::unprocessable(format!("{key}: {reason}"));
+    let refusal = |reason: String| Problem::from(Mistake::new(key, reason));
     let currency = product.price.as_ref().map(|price| price.currency.as_str());
     let histories = web.database.product_histories(&[&product.name]).await.map_err(|error| read_failed(&error))?;
     let prices = || histories.values().flat_map(History::prices);
@@ -179,6 +180,6 @@ async fn known_variant(web: &WebState, name: &str, id: String) -> Result<Option<
     } else if variants.iter().any(|item| item.id == id) {
         Ok(Some(id))
     } else {
-        Err(Problem::unprocessable("variant: the shop does not list it; choose another"))
+        Err(Mistake::new("variant", "the shop does not list it; choose another").into())
     }
 }

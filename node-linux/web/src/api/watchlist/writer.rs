@@ -46,7 +46,7 @@ impl<'a> Writer<'a> {
     }
 
     pub(super) fn check(&self, kind: Kind, table: impl Into<Map<String, Value>>) -> Result<Value, Problem> {
-        checked(kind, table.into(), &Value::Null, &self.web.config).map_err(Problem::unprocessable)
+        checked(kind, table.into(), &Value::Null, &self.web.config).map_err(Problem::from)
     }
 
     /// Checks the next settings of a product's site. Its secrets do not follow it to another host.
@@ -54,7 +54,7 @@ impl<'a> Writer<'a> {
         let mut hidden = json!(settings);
         hide_secrets(&mut hidden);
         checked(Kind::Site, SiteTable::from(&hidden).into(), &json!(product.settings), &self.web.config)
-            .map_err(Problem::unprocessable)
+            .map_err(Problem::from)
     }
 
     /// Returns the product that has an address with this key.

@@ -2,6 +2,7 @@
 
 use axum::http::Method;
 use maud::{Markup, html};
+use symphony_config::Mistake;
 use symphony_model::alert::Destination;
 use symphony_notify::encoded;
 use symphony_pipeline::previews::SampleRequest;
@@ -63,8 +64,7 @@ pub(crate) async fn execute(operator: &Operator, data: &FormData) -> Result<Mark
         operator.request::<()>(Method::DELETE, &path(data.verbatim("remove_channel"))).await?;
         return Ok(form::success("The channel is removed."));
     }
-    let destinations =
-        Destination::parse(data.get("url")).map_err(|it| Problem::unprocessable(format!("url: {it}")))?;
+    let destinations = Destination::parse(data.get("url")).map_err(|reason| Mistake::new("url", reason))?;
     let service = destinations.first().map_or("", |it| it.service.name());
     let known = read(operator).await?;
     let mut names = [service.to_owned()].into_iter().chain((2..).map(|number| format!("{service} {number}")));

@@ -6,6 +6,7 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde_json::{Value, json};
+use symphony_config::Mistake;
 use symphony_model::pipeline::{StageName, StageState};
 use symphony_notify::encoded;
 use symphony_pipeline::{
@@ -177,12 +178,12 @@ async fn save_and_test_mail(operator: &Operator, data: &FormData) -> Result<Mark
 
 fn mail_server(data: &FormData) -> Result<MailServer, Problem> {
     let port = data.filled("port").map(str::parse).transpose();
-    let port = port.map_err(|_| Problem::unprocessable("port: expected a number such as 587"))?;
+    let port = port.map_err(|_| Mistake::new("port", "expected a number such as 587"))?;
     let encryption = match data.get("encryption") {
         "" | "starttls" => Encryption::Starttls,
         "tls" => Encryption::Tls,
         "none" => Encryption::None,
-        _ => return Err(Problem::unprocessable("encryption: expected starttls, tls or none")),
+        _ => return Err(Mistake::new("encryption", "expected starttls, tls or none").into()),
     };
     let recipients = data.get("to").split(',').map(str::trim).filter(|address| !address.is_empty());
 

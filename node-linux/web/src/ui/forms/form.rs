@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 use serde_json::{Map, Value};
+use symphony_config::Mistake;
 use symphony_protocols::http::Problem;
 
 use crate::ui::widgets::value;
@@ -167,14 +168,15 @@ pub(crate) fn inputs(inputs: &[Input], data: &FormData) -> Markup {
     html! { div.inputs { @for input in inputs { (input.render(data)) } } }
 }
 
-/// Returns the reason of a refusal as a sentence. The API begins it with a key, and people know the label of its input.
+/// Returns the reason of a refusal as a sentence. The API names a key, but people know the label of its input.
 pub(crate) fn reason(problem: &Problem, inputs: &[Input]) -> String {
-    let detail = problem.detail.as_deref().unwrap_or(&problem.title);
-    let labelled = detail.split_once(": ").and_then(|(key, rest)| {
-        let input = inputs.iter().find(|input| key.split('[').next() == Some(input.key))?;
-        Some(format!("{}: {rest}", input.label))
-    });
-    format!("{}.", value::capitalized(labelled.as_deref().unwrap_or(detail)).trim_end_matches('.'))
+    let mut mistake = Mistake::from_problem(problem);
+    // The key `start[1]` is an element of the input `start`.
+    let key = mistake.key.as_deref().and_then(|key| key.split('[').next());
+    if let Some(input) = inputs.iter().find(|input| key == Some(input.key)) {
+        mistake.key = Some(input.label.to_owned());
+    }
+    format!("{}.", value::capitalized(&mistake.to_string()).trim_end_matches('.'))
 }
 
 /// Returns the notice of a refusal, if there is one.

@@ -14,6 +14,7 @@ use axum::{
 };
 use maud::Markup;
 use serde::{Serialize, de::DeserializeOwned};
+use symphony_config::Mistake;
 use symphony_model::{
     definition::{DefinitionView, Kind, SettingsRequest},
     records::Page as Rows,
@@ -141,8 +142,8 @@ impl FromRequest<Console> for SubmittedFile {
             };
             match name {
                 _ if !is_whole || data.0.len() > FORM_FIELDS_MAX => {
-                    let detail = format!("file: it is incomplete, or larger than {} MiB", CONTENT_SIZE_MAX >> 20);
-                    file = Err(Problem::unprocessable(detail));
+                    let reason = format!("it is incomplete, or larger than {} MiB", CONTENT_SIZE_MAX >> 20);
+                    file = Err(Mistake::new("file", reason).into());
                     break;
                 }
                 Some(name) => file = Ok((!name.is_empty()).then(|| ChosenFile { name, content: content.into() })),
@@ -217,7 +218,7 @@ impl Operator {
         settings: &SettingsRequest,
     ) -> Result<DefinitionView, Problem> {
         if matches!(name, "" | "." | "..") {
-            return Err(Problem::unprocessable("name: give it a name"));
+            return Err(Mistake::new("name", "give it a name").into());
         }
         let request = http::Request::put(definition_path(kind, name));
         let request = match version {

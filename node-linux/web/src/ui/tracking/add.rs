@@ -19,6 +19,7 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde_json::json;
+use symphony_config::Mistake;
 use symphony_model::{
     definition::RuleTable,
     item::Item,
@@ -137,10 +138,10 @@ async fn first_step(operator: &Operator, data: &FormData, refusal: Option<&Probl
 fn with_choices(wanted: WantedSite, data: &FormData, currency: &str) -> Result<WantedSite, Problem> {
     let currency = Some(currency).filter(|code| !code.is_empty());
     let target = data.filled(BELOW.key).map(|text| parse_target(text, currency)).transpose();
-    let target = target.map_err(|reason| Problem::unprocessable(format!("below: {reason}")))?;
+    let target = target.map_err(|reason| Mistake::new(BELOW.key, reason))?;
     let least_fall = Some(parse_least_fall(data.get(LEAST_FALL.key))?).filter(|least| *least > 0.0);
     if least_fall.is_some() && target.is_some() {
-        return Err(Problem::unprocessable("below: enter either this price or a percentage"));
+        return Err(Mistake::new(BELOW.key, "enter either this price or a percentage").into());
     }
     let falls = least_fall.is_some() || (target.is_none() && data.has(FALLS.key));
     let conditions =
