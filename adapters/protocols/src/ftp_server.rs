@@ -78,7 +78,7 @@ impl std::fmt::Debug for FtpServerSettings {
 #[non_exhaustive]
 pub enum FtpServerError {
     /// The address is in use or does not belong to this machine.
-    #[error("the FTP server cannot listen on {address}: {source}")]
+    #[error("the FTP server cannot listen on {address} (ftp_server.listen): {source}")]
     Listen {
         /// The address.
         address: SocketAddr,

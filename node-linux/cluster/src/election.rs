@@ -60,7 +60,7 @@ pub enum ElectionError {
     #[error("the system gives no random bytes: {0}")]
     Random(getrandom::Error),
     /// The UDP socket cannot be opened.
-    #[error("cannot listen on UDP {address}: {source}")]
+    #[error("cannot listen on UDP {address} (node.listen): {source}")]
     Socket {
         /// `node.listen`.
         address: std::net::SocketAddr,

@@ -30,7 +30,7 @@ pub async fn run(config: &Config, job: Option<Job>, shutdown: CancellationToken)
     }
 
     let may_found = election::may_found(config, config.node.operations).await;
-    let (listener, tls) = listen::open(config.node.operations, config).await?;
+    let (listener, tls) = listen::open("node.operations", config.node.operations, config).await?;
     let check_client = WebClient::without_pool(&tls)?;
     let hangups = Hangups::listen().map_err(ServiceError::system("wait for SIGHUP"))?;
     let health = Health::new();

@@ -91,7 +91,7 @@ pub async fn run(
     leader_api: fn() -> LeaderApi,
     shutdown: CancellationToken,
 ) -> Result<(), PipelineError> {
-    let (listener, tls) = listen::open(config.manager.listen, &config).await?;
+    let (listener, tls) = listen::open("manager.listen", config.manager.listen, &config).await?;
     let health = Health::new();
     let mailer = mailer(&config.mail, &tls)?;
     let bearer = config.api.bearer()?;

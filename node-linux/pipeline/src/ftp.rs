@@ -9,7 +9,7 @@ use crate::PipelineError;
 
 /// Runs the role until `shutdown`.
 pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), PipelineError> {
-    let (listener, tls) = listen::open(config.ftp_server.operations, &config).await?;
+    let (listener, tls) = listen::open("ftp_server.operations", config.ftp_server.operations, &config).await?;
     let server = FtpServer::bind(config::ftp_server(&config.ftp_server)).await?.with_identity(tls.identity().cloned());
     let server = server.with_passive_address(config.ftp_server.passive_address);
     let operations = listen::serve_operations(listener, &Health::new(), shutdown.clone());

@@ -2,6 +2,9 @@
 
 use clap::Args;
 
+/// The flag, for errors about a port that is taken.
+pub(crate) const FLAG: &str = "--first-port";
+
 /// The highest first port that leaves room for the ten ports of `dev`.
 pub(crate) const MAX: u16 = u16::MAX - 9;
 

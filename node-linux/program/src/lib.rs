@@ -173,7 +173,7 @@ fn advice(error: &io::Error) -> Option<&'static str> {
         AddrInUse, AddrNotAvailable, NotADirectory, PermissionDenied, ReadOnlyFilesystem, StorageFull,
     };
     match error.kind() {
-        AddrInUse => Some("stop the process that has this address, or choose another"),
+        AddrInUse => Some("stop the process that has this address, or choose another port in that setting"),
         AddrNotAvailable => Some("choose an address of this machine"),
         NotADirectory => Some("a part of this path is a file: choose another"),
         PermissionDenied => Some("run as a user who has the right to it, or choose another"),

@@ -2,7 +2,8 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
-use symphony_service::{ServiceError, listen};
+use symphony_protocols::dual_stack::bind_tcp;
+use symphony_service::ServiceError;
 use tokio::net::TcpListener;
 
 pub(crate) fn loopback(port: u16) -> SocketAddr {
@@ -11,9 +12,9 @@ pub(crate) fn loopback(port: u16) -> SocketAddr {
 
 /// Listens at this port, or else at any free one.
 pub(crate) async fn take(port: u16) -> Result<TcpListener, ServiceError> {
-    match listen::bind(loopback(port)).await {
+    match bind_tcp(loopback(port)).await {
         Ok(listener) => Ok(listener),
-        Err(_) => listen::bind(loopback(0)).await,
+        Err(_) => bind_tcp(loopback(0)).await.map_err(ServiceError::system("listen on any port of 127.0.0.1")),
     }
 }
 

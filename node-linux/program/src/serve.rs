@@ -45,7 +45,7 @@ pub(crate) async fn run(folder: &Path, mut config: Config, shutdown: Cancellatio
     database::check_present(&config, folder)?;
     settings::provide_secrets(&mut config, folder)?;
 
-    let (front, tls) = listen::open(config.web.listen, &config).await?;
+    let (front, tls) = listen::open("web.listen", config.web.listen, &config).await?;
     let own_url = config.local_url(listen::address(&front)?);
     let public_url = config.web.public_url.as_deref().map_or(own_url, |url| url.trim_end_matches('/').to_owned());
 

@@ -44,7 +44,7 @@ pub enum RoleError {
 
 /// Runs the role until `shutdown`, or until every site without an interval has had its run.
 pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), RoleError> {
-    let (listener, tls) = listen::open(config.scraper.operations, &config).await?;
+    let (listener, tls) = listen::open("scraper.operations", config.scraper.operations, &config).await?;
     let health = Health::new();
     let exchange = config.broker.exchange.as_deref();
     let broker = broker::open_with_exchange(config.broker.url.expose(), &config.broker.queue, exchange, &tls).await?;

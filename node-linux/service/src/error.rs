@@ -18,8 +18,10 @@ pub enum ServiceError {
         source: io::Error,
     },
     /// An address cannot be listened on.
-    #[error("cannot listen on {address}")]
+    #[error("cannot listen on {address} ({setting})")]
     Listen {
+        /// The key or the flag that changes the address, such as `web.listen`.
+        setting: &'static str,
         /// The address.
         address: SocketAddr,
         /// Error of the system.

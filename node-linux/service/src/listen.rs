@@ -23,9 +23,13 @@ const RETRY_AFTER: Duration = Duration::from_secs(1);
 
 /// Loads the certificates and listens: for HTTPS if this process has a certificate, and for HTTP otherwise. Tells
 /// systemd when the server answers, and warns before a certificate expires.
-pub async fn open(address: SocketAddr, config: &Config) -> Result<(Listener, Tls), ServiceError> {
+pub async fn open(
+    setting: &'static str,
+    address: SocketAddr,
+    config: &Config,
+) -> Result<(Listener, Tls), ServiceError> {
     let tls = config.tls.load()?;
-    let socket = bind(address).await?;
+    let socket = bind(setting, address).await?;
     watch_certificates(&tls);
     task::spawn(systemd::notify(config.local_url(over_ipv4(socket.local_addr().unwrap_or(address)))));
     Ok((with_hosts(Listener::new(socket, &tls), config), tls))
@@ -38,9 +42,9 @@ pub fn watch_certificates(tls: &Tls) {
     }
 }
 
-/// Opens a socket.
-pub async fn bind(address: SocketAddr) -> Result<TcpListener, ServiceError> {
-    dual_stack::bind_tcp(address).await.map_err(|source| ServiceError::Listen { address, source })
+/// Opens a socket. An error names `setting` as the place to change the address.
+pub async fn bind(setting: &'static str, address: SocketAddr) -> Result<TcpListener, ServiceError> {
+    dual_stack::bind_tcp(address).await.map_err(|source| ServiceError::Listen { setting, address, source })
 }
 
 /// Returns the address of a listener.

@@ -33,6 +33,6 @@ pub const WHOLESALER_LIST: &str = include_str!("../demo-wholesaler.csv");
 
 /// Runs the role until `shutdown`.
 pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), ServiceError> {
-    let (listener, _) = listen::open(config.shop.listen, &config).await?;
+    let (listener, _) = listen::open("shop.listen", config.shop.listen, &config).await?;
     serve(listener, config.shop, shutdown).await.map_err(ServiceError::system("serve HTTP"))
 }

@@ -63,7 +63,7 @@ pub async fn run(
     shutdown: CancellationToken,
 ) -> Result<(), WebError> {
     let hangups = Hangups::listen().map_err(ServiceError::system("wait for SIGHUP"))?;
-    let (listener, tls) = listen::open(config.web.listen, config).await?;
+    let (listener, tls) = listen::open("web.listen", config.web.listen, config).await?;
     match WebNode::start(config, &tls, listener, Setup::Member, &shutdown).await? {
         Some(node) => node.serve(hangups, None, manager_openapi, shutdown).await,
         None => Ok(()),

@@ -106,7 +106,9 @@ impl Nodes {
         let failed = |source| NodeError::Failed { id, source };
         let listener = match mem::replace(state, NodeState::Stopped) {
             NodeState::Bound(listener) => listener,
-            NodeState::Stopped => listen::bind(setup.address).await.map_err(|error| failed(error.into()))?,
+            NodeState::Stopped => {
+                listen::bind(first_port::FLAG, setup.address).await.map_err(|error| failed(error.into()))?
+            }
             running @ NodeState::Running(_) => {
                 *state = running;
                 return Err(NodeError::Running(id));

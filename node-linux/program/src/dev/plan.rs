@@ -23,6 +23,7 @@ use super::{
 };
 use crate::{
     data_folder::{self, DATABASE_FILE, MANAGER_FILE, QUEUE_FILE, SERVE_STATE_FILE, TOKEN_FILE, URLS_FILE, sqlite},
+    first_port,
     launcher::LaunchError,
     loopback::{address, loopback, take},
 };
@@ -191,7 +192,7 @@ async fn plan_nodes(
     config.node.members.clear();
     let mut elections = Vec::new();
     for ((id, url), port) in NODES.into_iter().zip(&config.manager.web).zip(ports.election) {
-        let refused = |source| ServiceError::Listen { address: loopback(port), source };
+        let refused = |source| ServiceError::Listen { setting: first_port::FLAG, address: loopback(port), source };
         let (address, held) = ports.first_free(port, async |port| hold_election(port)).await.map_err(refused)?;
         config.node.members.push(Member {
             id,
@@ -230,8 +231,12 @@ async fn bind_ftp(config: &mut Config, port: u16) -> Result<FtpServer, PipelineE
 /// Binds the port of a web node. Also returns its reservation.
 async fn hold_web(port: u16) -> Result<(TcpListener, UdpSocket), LaunchError> {
     let address = loopback(port);
-    let listener = listen::bind(address).await?;
-    let reservation = UdpSocket::bind(address).map_err(|source| ServiceError::Listen { address, source })?;
+    let listener = listen::bind(first_port::FLAG, address).await?;
+    let reservation = UdpSocket::bind(address).map_err(|source| ServiceError::Listen {
+        setting: first_port::FLAG,
+        address,
+        source,
+    })?;
     Ok((listener, reservation))
 }
 
