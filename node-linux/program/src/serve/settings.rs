@@ -26,7 +26,7 @@ const LOG_FILTER: &str = "warn,symphony_protocols::driver::tally=error";
 
 /// Replaces the defaults of a cluster.
 pub(crate) fn fill_defaults(loaded: &mut Loaded, folder: &Path) {
-    // The output of `config example` sets every key, but configures no server by that.
+    // The output of `config example` names the default database and FTP server, and so chooses neither.
     if loaded.config.database == Database::default() {
         loaded.config.database.url = data_folder::sqlite(folder, DATABASE_FILE);
     }
@@ -75,4 +75,32 @@ pub(super) fn provide_secrets(config: &mut Config, folder: &Path) -> Result<(), 
     };
     config.api.token = Secret::from(token.trim().to_owned());
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use symphony_config::Sources;
+
+    use super::*;
+
+    fn settings_of_serve(file: &str) -> Config {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("symphony.toml");
+        fs::write(&path, file).unwrap();
+        let mut loaded = Sources { file: Some(path), ..Sources::default() }.load().unwrap();
+        fill_defaults(&mut loaded, Path::new("data"));
+        loaded.config.retention.set_keys.clear();
+        loaded.config
+    }
+
+    #[test]
+    fn the_example_file_changes_no_setting() {
+        assert_eq!(settings_of_serve(include_str!("../../symphony.example.toml")), settings_of_serve(""));
+    }
+
+    #[test]
+    fn a_queue_that_the_user_names_is_used() {
+        let settings = settings_of_serve("[broker]\nurl = 'amqp://localhost:5672'");
+        assert_eq!(settings.broker.url.expose(), "amqp://localhost:5672");
+    }
 }
