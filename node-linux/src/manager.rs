@@ -58,6 +58,7 @@ impl ManagerRole {
             bearer,
             tls,
             health,
+            fault_mails: tokio::sync::watch::Sender::default(),
         };
         role.run(listener.into(), shutdown).await
     }

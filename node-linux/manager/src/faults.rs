@@ -54,6 +54,7 @@ pub(crate) struct FaultSettings<'a> {
     pub(crate) mailer: Option<Mailer>,
     /// A manager that is started with an open database needs none.
     pub(crate) state_file: Option<PathBuf>,
+    pub(crate) sent_mails: watch::Sender<String>,
 }
 
 /// The tasks that observe and report faults. They start before the database is open, because it may never answer.
@@ -67,12 +68,14 @@ pub(crate) struct FaultWatch {
     disk_fault: watch::Sender<Option<Fault>>,
     /// Why a mail about a fault has not left.
     pub(crate) mail_error: watch::Sender<Option<String>>,
+    /// The subject of the latest mail about a fault.
+    sent_mails: watch::Sender<String>,
 }
 
 impl FaultWatch {
     /// Adds the tasks, which run until `stop`.
     pub(crate) fn start(
-        FaultSettings { config, tls, bearer, health, mailer, state_file }: FaultSettings<'_>,
+        FaultSettings { config, tls, bearer, health, mailer, state_file, sent_mails }: FaultSettings<'_>,
         tasks: &mut Tasks,
         stop: &CancellationToken,
     ) -> Result<Self, ManagerError> {
@@ -87,6 +90,7 @@ impl FaultWatch {
             route_errors: RouteErrors::default(),
             disk_fault: watch::Sender::default(),
             mail_error: watch::Sender::default(),
+            sent_mails,
         };
 
         if config.monitor.url.is_some() {

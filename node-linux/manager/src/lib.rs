@@ -54,6 +54,7 @@ use symphony_protocols::{
 };
 use symphony_service::{listen, openapi::Tag};
 use symphony_store::Store;
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 pub use self::{
@@ -100,7 +101,16 @@ pub async fn run(
 
     // The operator must hear of a database that never answers, and see the pages meanwhile.
     let state_file = Some(config.manager.state.clone());
-    let settings = FaultSettings { config: &config, tls: &tls, bearer: &bearer, health: &health, mailer, state_file };
+    let fault_mails = watch::Sender::default();
+    let settings = FaultSettings {
+        config: &config,
+        tls: &tls,
+        bearer: &bearer,
+        health: &health,
+        mailer,
+        state_file,
+        sent_mails: fault_mails.clone(),
+    };
     let running = Running::watching_faults(settings)?;
     let proxy = Proxy::with_tls(&tls, listener.scheme()).map_err(ManagerError::from)?;
     let pages = LivePages::new(&config, KnownLeader::new(), proxy, &bearer).router_while_starting();
@@ -120,6 +130,7 @@ pub async fn run(
         bearer,
         tls,
         health,
+        fault_mails,
     };
     let result = manager.join(running, listener, shutdown).await;
     broker.close().await;

@@ -76,6 +76,8 @@ pub struct ManagerRole {
     pub tls: Tls,
     /// Reports the dependencies `broker`, `database` and `leader`, and the side tasks `ftp` and `mail`.
     pub health: Health,
+    /// Gets the subject of each mail about a fault. These mails are not in the database, where `dev` finds the others.
+    pub fault_mails: watch::Sender<String>,
 }
 
 impl ManagerRole {
@@ -87,8 +89,9 @@ impl ManagerRole {
     pub async fn run(mut self, listener: Listener, shutdown: CancellationToken) -> Result<(), ManagerError> {
         let mailer = self.mailer.take();
         let Self { config, tls, bearer, health, .. } = &self;
-        let running =
-            Running::watching_faults(FaultSettings { config, tls, bearer, health, mailer, state_file: None })?;
+        let sent_mails = self.fault_mails.clone();
+        let settings = FaultSettings { config, tls, bearer, health, mailer, state_file: None, sent_mails };
+        let running = Running::watching_faults(settings)?;
         self.join(running, listener, shutdown).await
     }
 

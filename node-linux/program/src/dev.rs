@@ -85,6 +85,8 @@ struct Pipeline {
     database: Store,
     progress: watch::Receiver<Progress>,
     findings: watch::Receiver<LatestFindings>,
+    /// The subject of the latest mail about a fault.
+    fault_mails: watch::Receiver<String>,
     /// Cancelled when a single run of the scraper has uploaded its files.
     scraped: CancellationToken,
     /// Health of the manager.
@@ -139,11 +141,15 @@ async fn start(plan: Plan) -> Result<(Launcher, Pipeline), LaunchError> {
 
     let client = launcher.api_client()?;
     let findings = launcher.findings.subscribe();
+    let fault_mails = launcher.fault_mails.subscribe();
     let health = launcher.start_manager(listen::with_hosts(manager.into(), &launcher.config), mailer)?;
     let scraped = start_scraper(&mut launcher, nodes.clone(), client.clone());
 
     let lists = ListSources { client, manager_url, earlier_failures };
-    Ok((launcher, Pipeline { nodes, broker, database, progress, findings, scraped, health, lists, _lock: lock }))
+    Ok((
+        launcher,
+        Pipeline { nodes, broker, database, progress, findings, fault_mails, scraped, health, lists, _lock: lock },
+    ))
 }
 
 fn start_shop(launcher: &mut Launcher, socket: TcpListener) {

@@ -51,6 +51,8 @@ pub(crate) struct Launcher {
     pub(crate) progress: watch::Sender<Progress>,
     /// The problems that the scraper's latest runs have found.
     pub(crate) findings: watch::Sender<LatestFindings>,
+    /// The subject of the latest mail about a fault.
+    pub(crate) fault_mails: watch::Sender<String>,
     broker: Arc<dyn Broker>,
     database: Store,
     tasks: JoinSet<Result<(), LaunchError>>,
@@ -64,6 +66,7 @@ impl Launcher {
             tls,
             progress: watch::Sender::default(),
             findings: watch::Sender::default(),
+            fault_mails: watch::Sender::default(),
             broker,
             database,
             tasks: JoinSet::new(),
@@ -108,6 +111,7 @@ impl Launcher {
             bearer: self.config.api.bearer()?,
             tls: self.tls.clone(),
             health: health.clone(),
+            fault_mails: self.fault_mails.clone(),
         };
         self.spawn(manager.run(listener, self.stop_token()).map_err(PipelineError::from));
         Ok(health)

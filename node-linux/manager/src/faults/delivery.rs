@@ -254,6 +254,7 @@ impl Sender {
         }
         tracing::info!(subject = mail.subject, "mail sent");
         mails::count("sent");
+        self.watch.sent_mails.send_replace(mail.subject);
         Ok(())
     }
 
@@ -315,6 +316,7 @@ mod tests {
             route_errors: RouteErrors::default(),
             disk_fault: watch::Sender::default(),
             mail_error: watch::Sender::default(),
+            sent_mails: watch::Sender::default(),
         };
         let mut delivery = Delivery::new(watch, tls);
         let channels = serde_json::from_value(channels.clone()).unwrap();

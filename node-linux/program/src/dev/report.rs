@@ -78,11 +78,18 @@ pub(super) async fn print_events(
     let mut before = Snapshot::default();
     let started_at_ms = now_ms();
     let mut stalls = Stalls::default();
+    let mut fault_mails = pipeline.fault_mails.clone();
     loop {
         let mut now = Snapshot::take(&pipeline, &before, started_at_ms).await;
         now.findings.extend(findings(&pipeline, |_| warns));
         let stalled = stalls.poll(&pipeline.health.report(), &pipeline.progress.borrow(), Instant::now());
-        for line in now.since(&before).into_iter().chain(stalled) {
+        let mut lines = now.since(&before);
+        lines.extend(stalled);
+        if fault_mails.has_changed().unwrap_or(false) {
+            lines.push(mail_line(&fault_mails.borrow_and_update()));
+        }
+
+        for line in lines {
             println!("{}  {line}", clock());
         }
         before = now;
@@ -205,12 +212,16 @@ impl Snapshot {
             ));
         }
         let sent = self.mails.iter().filter(|(id, _)| !before.mails.contains_key(id));
-        lines.extend(sent.map(|(_, subject)| format!("mail     {}", one_line(subject))));
+        lines.extend(sent.map(|(_, subject)| mail_line(subject)));
         if self.dead > before.dead {
             lines.push(format!("queue    {} messages set aside as undeliverable", self.dead - before.dead));
         }
         lines
     }
+}
+
+fn mail_line(subject: &str) -> String {
+    format!("mail     {}", one_line(subject))
 }
 
 fn clock() -> String {
