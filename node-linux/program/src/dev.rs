@@ -60,7 +60,7 @@ pub(crate) async fn run(options: &DevOptions, config: Config, shutdown: Cancella
     let (mut launcher, pipeline) = Box::pin(start(plan)).await?;
     let pipeline = Arc::new(pipeline);
     if !options.json {
-        launcher.spawn(report::print_events(pipeline.clone(), !options.once, launcher.stop_token()));
+        launcher.spawn(report::print_events(pipeline.clone(), options.once, launcher.stop_token()));
     }
 
     let watch = data_folder::Watch::start(&options.data, urls.each_ref())?;

@@ -20,6 +20,11 @@ pub(crate) fn print(text: &str) -> ExitCode {
     }
 }
 
+/// Prints a line of a report that goes on. An error means that further lines are useless.
+pub(crate) fn print_line(line: impl Display) -> io::Result<()> {
+    writeln!(io::stdout(), "{line}")
+}
+
 /// Prints a message to standard error.
 pub(crate) fn complain(message: impl Display) {
     // Nothing can be done about an error here.

@@ -2,12 +2,7 @@
 
 mod start;
 
-use std::{
-    fmt::Write as _,
-    io::{self, Write as _},
-    process::ExitCode,
-    time::Duration,
-};
+use std::{fmt::Write as _, io, process::ExitCode, time::Duration};
 
 use serde::{Deserialize, Serialize, de::IgnoredAny};
 use serde_json::json;
@@ -25,6 +20,7 @@ use super::{
     node_target::{NodeTarget, first_reachable},
     table::{self, BAD, Cell, GOOD, IS_TERMINAL, WARNING},
 };
+use crate::output;
 
 /// Longest wait for a report.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
@@ -154,7 +150,7 @@ async fn watch(client: &WebClient, start: &str, first: StatusReport, json: bool)
             Ok(report) => head + &text(report),
             Err(error) => format!("{head}{}\n", Cell::styled(error, BAD)),
         };
-        match writeln!(io::stdout(), "{screen}") {
+        match output::print_line(screen) {
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => return Ok(ExitCode::SUCCESS),
             result => result?,
         }

@@ -129,11 +129,10 @@ fn figures(pipeline: &Pipeline, leader: &Status, counts: &Counts, faults: &[Stri
 }
 
 /// The figures are the result of the command, so they go to standard output.
-#[expect(clippy::print_stdout, reason = "the command's result")]
 fn print(pass: &Pass, json: bool) {
-    match serde_json::to_string(pass) {
-        Ok(text) if json => println!("{text}"),
-        _ => println!(
+    let text = match serde_json::to_string(pass) {
+        Ok(text) if json => text,
+        _ => format!(
             "\none {} pass in {:.1} s: {} items scraped, {} stored, {} files delivered, {} mails; leader {}, term {}, \
              {} MB at most",
             if pass.complete { "full" } else { "partial" },
@@ -146,5 +145,6 @@ fn print(pass: &Pass, json: bool) {
             pass.term,
             pass.peak_rss_mb,
         ),
-    }
+    };
+    output::print(&format!("{text}\n"));
 }

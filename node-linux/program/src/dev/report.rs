@@ -1,7 +1,5 @@
 //! Prints the addresses of all parts, then a line for each event.
 
-#![expect(clippy::print_stdout, reason = "this is what the role says to the person who started it")]
-
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -14,7 +12,10 @@ use symphony_scraper::Severity;
 use time::{OffsetDateTime, macros::format_description};
 
 use super::{Pipeline, plan::Plan, stalls::Stalls};
-use crate::{launcher::LaunchError, output::one_line};
+use crate::{
+    launcher::LaunchError,
+    output::{self, one_line},
+};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
@@ -28,8 +29,8 @@ const SUBJECTS_MAX: u32 = 20;
 /// Prints the addresses.
 pub(super) fn print_table(plan: &Plan) {
     let addresses = &plan.addresses;
-    let row = |what: &str, location: String, why: &str| println!("  {what:<9} {location:<34} {why}");
-    println!("symphony dev, data in {}\n", plan.data.display());
+    let mut text = format!("symphony dev, data in {}\n\n", plan.data.display());
+    let mut row = |what: &str, location: String, why: &str| text += &format!("  {what:<9} {location:<34} {why}\n");
     row(
         "start",
         format!("http://{}/app/", addresses.manager),
@@ -61,18 +62,20 @@ pub(super) fn print_table(plan: &Plan) {
     }
     row("token", plan.token_file.display().to_string(), "for POST: Authorization: Bearer …");
     row("control", format!("http://{}/v1/dev/nodes", addresses.control), "POST …/leader/stop, …/1/stop, …/1/start");
-    println!("\nOpen http://{}/app/cluster, stop the leader, and watch another take over. Or:", addresses.manager);
+
+    let (manager, control) = (addresses.manager, addresses.control);
     let token = plan.token_file.display();
-    println!(
-        "curl -X POST -H \"Authorization: Bearer $(cat {token})\" http://{}/v1/dev/nodes/leader/stop\n",
-        addresses.control
-    );
+    output::print(&format!(
+        "{text}\nOpen http://{manager}/app/cluster, stop the leader, and watch another take over. Or:\n\
+         curl -X POST -H \"Authorization: Bearer $(cat {token})\" http://{control}/v1/dev/nodes/leader/stop\n\n"
+    ));
 }
 
-/// Prints events until `stop`, and the scraper's findings if it `warns`.
+/// Prints events until `stop`, or until nobody reads them, as after `| head`. With `is_once`, it leaves out the scraper's
+/// findings, which the end of the pass reports.
 pub(super) async fn print_events(
     pipeline: Arc<Pipeline>,
-    warns: bool,
+    is_once: bool,
     stop: CancellationToken,
 ) -> Result<(), LaunchError> {
     let mut before = Snapshot::default();
@@ -81,7 +84,7 @@ pub(super) async fn print_events(
     let mut fault_mails = pipeline.fault_mails.clone();
     loop {
         let mut now = Snapshot::take(&pipeline, &before, started_at_ms).await;
-        now.findings.extend(findings(&pipeline, |_| warns));
+        now.findings.extend(findings(&pipeline, |_| !is_once));
         let stalled = stalls.poll(&pipeline.health.report(), &pipeline.progress.borrow(), Instant::now());
         let mut lines = now.since(&before);
         lines.extend(stalled);
@@ -90,7 +93,10 @@ pub(super) async fn print_events(
         }
 
         for line in lines {
-            println!("{}  {line}", clock());
+            // A pass goes on without a reader, because its exit code is a result too.
+            if output::print_line(format_args!("{}  {line}", clock())).is_err() && !is_once {
+                return Ok(());
+            }
         }
         before = now;
         tokio::select! {
