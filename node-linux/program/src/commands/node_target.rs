@@ -1,6 +1,6 @@
 //! Requests to any node of a cluster, and through it to the leader.
 
-use std::{collections::BTreeSet, process::ExitCode, time::Duration};
+use std::{collections::BTreeSet, iter, process::ExitCode, time::Duration};
 
 use clap::Args;
 use futures_util::{StreamExt as _, future::LocalBoxFuture, stream::FuturesUnordered};
@@ -75,8 +75,11 @@ impl NodeTarget {
         if let Some(url) = &self.url {
             return vec![url.base(usual_scheme(config), config.web.listen.port())];
         }
-        let members: Vec<_> = config.node.members.iter().filter_map(|member| member.url.clone()).collect();
-        if members.is_empty() { vec![config.local_url(config.web.listen)] } else { members }
+        let members = member_urls(config);
+        if !members.is_empty() {
+            return members;
+        }
+        iter::once(config.local_url(config.web.listen)).chain(config.manager.web.iter().cloned()).collect()
     }
 
     /// Returns a client and the node's URL. The future is boxed, so that its code is generated once for all commands.
@@ -119,10 +122,11 @@ async fn complete(client: &WebClient, config: &Config, url: &ServerUrl) -> Resul
 }
 
 async fn find_node(client: &WebClient, config: &Config, dev_urls: &[String]) -> Result<String, RequestError> {
-    let members: Vec<_> = config.node.members.iter().filter_map(|member| member.url.clone()).collect();
+    let members = member_urls(config);
     let [web, node] = [config.web.listen, config.node.operations].map(|address| [config.local_url(address)]);
     let mut tried = Vec::new();
-    for urls in [members.as_slice(), dev_urls, &web, &node] {
+    // The configuration of a manager has no members, but it lists the web nodes.
+    for urls in [members.as_slice(), dev_urls, &web, &node, &config.manager.web] {
         match first_reachable(client, urls).await {
             Ok(url) => return Ok(url),
             Err(errors) => tried.extend(errors),
@@ -143,6 +147,10 @@ async fn find_node(client: &WebClient, config: &Config, dev_urls: &[String]) -> 
         }
     }
     Err(RequestError::NoNode(tried))
+}
+
+fn member_urls(config: &Config) -> Vec<String> {
+    config.node.members.iter().filter_map(|member| member.url.clone()).collect()
 }
 
 /// Returns the base URLs that the other members may have, according to the configuration and the state file.
