@@ -8,6 +8,34 @@
 //! | every item | `index` finds the rules, `number_limit` and `excursion` judge numbers, `told` leaves out what a person knows, `need` and `muted` find rules that cannot fire |
 //! | recipients | `delivery`, `destination`, `http_target` |
 //! | offers and tracked products | `price_rules`, `watch`, `offer_move`, `new_low` |
+//!
+//! # The life of an alert
+//!
+//! ```text
+//! change ─ raise ─▶ alerts ─ defer ─ bundle ─ filter ─ word ─▶ mails ─ send ─▶ person or webhook
+//!                                               │
+//!                                           told_news
+//! ```
+//!
+//! | function | file | what it does |
+//! |---|---|---|
+//! | `events` | `model/src/alert.rs` | **raise:** finds the events of a change that a rule asks for, such as "new" or "above a limit". Each receiver of the rule gets a row in `alerts` (`adapters/store/src/alerts/raised.rs`) |
+//! | `release` | `adapters/store/src/deferred.rs` | **defer:** makes deferred rows due. The row of a new item waits for the end of its site's first run, and the row of a tracked product for the end of its shop's round |
+//! | `bundle_alerts` | `node-linux/web/src/leader/outbox.rs` | **bundle:** takes all rows of a receiver, once a rule's `digest` and the pause after a burst are over (`adapters/store/src/alerts/bundle.rs`) |
+//! | `share` | `model/src/alert/told.rs` | **filter:** leaves out what the person has been notified of already, and records the rest in `told_news` (`adapters/store/src/alerts/told.rs`) |
+//! | `alerts` | `node-linux/notify/src/notices.rs` | **word:** writes the text; one transaction replaces the rows by one in `mails` |
+//! | `claim_mails` | `adapters/store/src/mails/claims.rs` | **send:** gives that row to one manager, which sends it and retries |
+//!
+//! In "raise", `model/src/alert/number_limit.rs` compares a number with its limit, and `model/src/alert/delivery.rs` splits a rule's
+//! recipients into receivers. In "filter", `model/src/alert/excursion.rs` decides whether a number only wobbles around its limit.
+//! A mail with very many alerts skips "filter". So does a webhook, which also waits for no round.
+//!
+//! For an offer, three more files take part in "raise". For a tracked product, that step runs at the end of each check.
+//!
+//! - `model/src/alert/offer_move.rs` turns the price and the stock before and after a change into events.
+//! - `model/src/alert/new_low.rs` defines the events that need earlier prices.
+//! - `model/src/watchlist/alert.rs` adjusts the events of a tracked product. It adds the product's disappearance and return. It removes
+//!   falls that are no deal, falls to a used offer, and the events of other variants.
 
 mod delivery;
 pub mod destination;

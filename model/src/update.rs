@@ -2,6 +2,33 @@
 //!
 //! [`Update::receive`] applies one state to its item. If that is a change, `record` gives the change its id, and asks the
 //! rules for alerts. Only the rows of lists need `list_rows`, and only offers need `offer_alerts`.
+//!
+//! # Where prices touch the pipeline
+//!
+//! The way from the queue to the mail calls price code at these places. For a record without a price, the calls change nothing,
+//! except where the table says so.
+//!
+//! | function | file | calls | in order to |
+//! |---|---|---|---|
+//! | `store` | `node-linux/web/src/api/items.rs` | `moved_products` | keep the id of a scraped product whose URL has changed |
+//! | `apply` | `adapters/store/src/items/messages.rs` | `matching` | read the offers of other shops for the same product |
+//! | `apply` | `model/src/change/state.rs` | `price_notes` | remember the old price, and a price that has vanished |
+//! | `between` | `model/src/change.rs` | `prices` | put price and stock into the change |
+//! | `receive` | `model/src/update.rs` | `list_rows`, `price_notes` | read the numbers in a list's cells, and forget a misread price |
+//! | `record` | `model/src/update.rs` | `change::offers`, `offer_alerts`, `price_rules` | find undercuts, and raise one alert for all variants of a product |
+//! | `is` | `model/src/alert.rs` | `offer_move`, `price_rules` | decide the events about price and stock. Any item that returns counts as back in stock |
+//! | `save` | `adapters/store/src/items/update.rs` | `alerts::offers` | drop events that the chosen variant or earlier prices rule out |
+//! | `new_state` | `adapters/store/src/items/row.rs` | `gtin`, `change::product`, `stock` | fill the columns for product numbers, price and stock |
+//! | `most_detailed_first` | `adapters/store/src/alerts/raised.rs` | `offer_news` | choose the alert that is stored if several rules report one price |
+//! | `release` | `adapters/store/src/deferred.rs` | `watchlist::rounds`, `watchlist::same_product` | end the wait for a shop's round |
+//! | `share` | `model/src/alert/told.rs` | `offer_news` | leave out a price that the person knows already |
+//! | `bundle_alerts` | `node-linux/web/src/leader/outbox.rs` | `products` | add the names of shops, and verdicts |
+//! | `draft_changes` | `node-linux/notify/src/notices.rs` | `ranking`, `verdict` | list deals first, and name one in the subject. `ranking` orders records too, by the kind of their change |
+//! | `description` | `node-linux/notify/src/line.rs` | `offers`, `doubts` | word price, stock and doubts. `doubts` also marks any item that an upgrade reads differently |
+//!
+//! Outside that way, prices are not kept apart. `Item` has methods for its price, `Rule` has fields for limits of prices, and the table
+//! `items` has columns for them. The lists of items, their pages and their exports use `price` and `stock` directly. The scraper reads
+//! every page with `extract`.
 
 mod list_rows;
 mod offer_alerts;

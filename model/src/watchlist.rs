@@ -20,6 +20,34 @@
 //! - `outage`: which failures are worth a notice. A product only stores the kinds of its outages.
 //! - `unchanged`: recognises a check that changes nothing.
 //! - `tracked`: changes its site and its rule together.
+//!
+//! # A check of a tracked product
+//!
+//! | function | file | what it does |
+//! |---|---|---|
+//! | `expected` | `model/src/watchlist/product.rs` | names the product that the scraper should find; the grant of the run carries that |
+//! | `admits` | `node-linux/scraper/src/run/product.rs` | drops the items of another product; the others are published like any item |
+//! | `next_check_at_ms` | `model/src/schedule/cadence.rs` | on the scraper: puts the next check into the shop's round, or plans an early retry |
+//! | `store_runs` | `adapters/store/src/run_messages.rs` | stores the run's result, which follows its items in the queue |
+//! | `check` | `model/src/watchlist/check.rs` | in that transaction: recognises product and variant, and moves the history on |
+//! | `catch_up` | `model/src/watchlist/lost_checks.rs` | first adds the stored changes of checks whose results were lost |
+//! | `advance` | `model/src/watchlist/alert.rs` | raises the product's alert |
+//! | `note_possible_sale` | `model/src/watchlist/same_product.rs` | if another product was found: decides whether to ask about its lower price |
+//! | `passed` | `model/src/watchlist/outage.rs` | finds the outages that are over, whose unsent notices are withdrawn |
+//! | `apply` | `model/src/watchlist/outage.rs` | decides whether a failure or a recovery is worth a notice, which goes straight into the outbox |
+//!
+//! The stored history is a summary. `model/src/watchlist/replay.rs` derives it again from the changes, the chosen variant, and a
+//! log of where each check has ended. Only the steps whose changes or log are missing are taken as stored.
+//!
+//! Most checks find nothing new, and take a shorter way:
+//!
+//! | function | file | what it does |
+//! |---|---|---|
+//! | `routines` | `adapters/store/src/work/routine.rs` | puts the baseline into the grant, so that the run need not wait for the queue |
+//! | `update` | `node-linux/scraper/src/state/files.rs` | leaves the files of the scraper as they are |
+//! | `upload_runs` | `node-linux/manager/src/consumer/attempt.rs` | in a cluster: sends the messages of many runs in one request, for one commit |
+//! | `is_unchanged_by` | `model/src/watchlist/unchanged.rs` | recognises the check without the product's history; the row is not written |
+//! | `may_wait` | `node-linux/web/src/schedule/unstored.rs` | in `serve`: the result comes with the next poll, and waits for the rest of its round to share a commit |
 
 mod alert;
 mod check;

@@ -44,7 +44,6 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("README.md", "The core in firmware", Scripts(&[".ci/steps/firmware"])),
     ("README.md", "Fuzzed packets", Scripts(&[".ci/steps/features"])),
     ("README.md", "Install the program", Scripts(&[".ci/steps/install"])),
-    ("README.md", "Track prices", Here(&["curl"], reader::serves)),
     (
         "CONTRIBUTING.md",
         "",
@@ -249,10 +248,10 @@ fn every_file_that_is_named_exists() {
     }
 }
 
-/// Rows of ARCHITECTURE.md begin with a function and its file.
+/// The documentation of these modules has tables whose rows begin with a function and its file.
 fn every_function_of_a_walk_exists() {
-    let page = Page::read("ARCHITECTURE.md");
-    let steps = page.walk_steps();
+    let modules = ["model/src/alert.rs", "model/src/update.rs", "model/src/watchlist.rs"];
+    let steps: Vec<_> = modules.into_iter().flat_map(|module| Page::read(module).walk_steps()).collect();
     assert!(steps.len() > 15, "{steps:?}");
     for (function, file) in steps {
         let text = read(&file);

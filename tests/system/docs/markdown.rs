@@ -155,7 +155,7 @@ impl Page {
     /// Returns the functions and files of the tables that walk through the code.
     pub(crate) fn walk_steps(&self) -> Vec<(String, String)> {
         let step = |line: &str| {
-            let mut cells = line.strip_prefix("| `")?.split("` | `");
+            let mut cells = line.strip_prefix("//! | `")?.split("` | `");
             let (function, rest) = (cells.next()?, cells.next()?);
             let file = rest.split('`').next()?;
             file.ends_with(".rs").then(|| (function.to_owned(), file.to_owned()))
