@@ -34,7 +34,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         let Some(peer) = self.peers.get_mut(from.index) else { return };
 
         if !from.is_current {
-            // The heartbeat is of an earlier term. The present leader's late heartbeat needs no reply.
+            // The heartbeat is of an earlier term. If node 1 has led term 4 and leads term 5 too, its late heartbeat of
+            // term 4 needs no reply: node 1 knows the present term.
             if !follows_sender {
                 // Any other sender learns from the reply that its term is over.
                 peer.heartbeat_counted = false;
@@ -48,7 +49,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             return;
         }
         if Some(sent) < peer.heartbeat_sent.max(peer.round) {
-            // A later heartbeat or pre-vote request has overtaken this heartbeat, so it does not count.
+            // This heartbeat was overtaken, so it does not count. For example, it was sent at 500, and the sender's
+            // heartbeat of 550 or its pre-vote request of 700 has arrived already.
             if follows_sender {
                 // The leader still needs a recent time to echo, even if an attacker reorders all its heartbeats.
                 peer.send(Pending::HeartbeatReply);
@@ -91,8 +93,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     pub(super) fn heartbeat_reply(&self, peer: &Peer) -> Body {
         // Only a heartbeat that counted makes this node refuse votes: see `protects_leader`.
         let promise = if peer.heartbeat_counted { self.settings.timing.election_timeout_min } else { Duration::ZERO };
-        // The leader counts the promise from the echo. Do not echo `peer.timestamp`: it may come from a later message
-        // of another kind, and the lease would outlast the promise.
+        // The leader's lease lasts until `echo + promise`, so the echo must be the time of the heartbeat: 500 + 150.
+        // `peer.timestamp` may be that of a later message, say 600, which has not renewed the promise. The lease would
+        // then last until 750, although this node may vote again from 650.
         let echo = peer.heartbeat_sent;
         let available = self.may_campaign() && !self.is_reluctant;
         Body::HeartbeatReply { echo, sent: self.now, promise, available }
@@ -155,7 +158,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
 
     /// Returns the answer to a candidate's latest request for a vote. Only a saved vote is granted.
     pub(super) fn vote_verdict(&self, saved: Saved<'_, PEERS_MAX, VALUE_MAX>, candidate: &Peer) -> Verdict {
-        // The saved vote says nothing about a request of another term.
+        // A vote holds for one term. If node 2 asks in term 6, a saved vote for node 2 in term 5 must not grant that.
         let vote = if candidate.asked_term == saved.term() { saved.vote() } else { None };
         if vote == Some(candidate.member.id) {
             Verdict::Granted
@@ -164,7 +167,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         } else if vote.is_some() {
             Verdict::AlreadyVoted
         } else {
-            // The request is old, or the reason to refuse it has passed. This verdict makes the candidate ask again.
+            // Either the request is old: it is of term 4, and this node is in term 5. Or this node did not vote because
+            // of a promise to a leader, which has run out before this reply. After `StaleTerm`, a candidate asks again.
             Verdict::StaleTerm
         }
     }
@@ -181,8 +185,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         Some(match self.leader_heard_ago() {
             // No leader was heard since the start, so the refusal is for a promise from before the restart.
             None => Verdict::JustStarted,
-            // The promise to the leader that was last heard has ended. A longer promise from before the restart has
-            // not.
+            // The refusal is for a longer promise from before the restart. For example, this node has promised 1,000,
+            // restarts at 0 with a timeout of 150, and hears a leader at 100. At 300, only the old promise holds.
             Some(ago) if ago >= self.settings.timing.election_timeout_min && self.keeps_earlier_promise() => {
                 Verdict::JustStarted
             }

@@ -37,8 +37,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// Counts so many starts that copies of the state do not catch up: see `Node::must_skip_boots_for`.
     pub(crate) fn skip_boots(&mut self) {
         self.count_boots(BOOTS_SKIPPED);
-        // The handshakes interrupt the heartbeats. A promise from before them would end just after the joiner has got
-        // its vote, and the lease with it.
+        // Forget the promises, so that the joiner gets its vote only after it has given a new one. No promise is
+        // renewed during the handshakes that follow. Suppose that joiner 2 has promised until 1,000 ms, and the
+        // handshakes end at 900 ms. If it got its vote then, the lease would rest on that promise, and end 100 ms
+        // later.
         for peer in &mut self.peers {
             peer.promised_until = Instant::MIN;
         }

@@ -95,8 +95,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
                 if source.sender.session == peer.incarnation.session {
                     proof = Proof::Report(request.report);
                 }
-                // Even the request of the known incarnation may have arrived before, when that incarnation had no
-                // replay window yet.
+                // A request is never fresh, because the replay window may have missed it. For example, node 2 restarts
+                // and sends a request with counter 1. Its new incarnation gets a window only with its reply, which has
+                // counter 2. A replay of the request then passes that window.
                 false
             }
             Payload::Reply(reply) => {

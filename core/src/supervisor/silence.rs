@@ -1,31 +1,43 @@
 //! Notices members that are dead, cut off, or have another key.
 //!
-//! A leader expects answers from all members. A node without a leader expects datagrams from those with a vote.
-//! A follower expects nothing here: the module `redundancy` checks its links.
+//! A leader expects answers from all members. A node without a leader expects datagrams from those with a vote. A
+//! follower expects nothing here: the module `redundancy` checks its links.
 //!
-//! A node that does not campaign, such as a witness, gets no answers in the election. So a node without a leader probes
-//! a quiet member with a handshake. Otherwise a witness that is cut off from the leader would name all followers too.
+//! A member's *silence* is the time for which this node has expected it in vain. With [`crate::Timing::ETHERNET`],
+//! whose longest election timeout is 2 s:
+//!
+//! 1. The silence grows while the member is expected, and returns to zero when it is heard.
+//! 2. From 10 s on, a node without a leader *probes* the member with a handshake request, every 10 s. A witness does
+//!    not campaign, so it gets no answers in the election. Without probes, a witness that is cut off from the leader
+//!    would name all followers too.
+//! 3. At the *limit* of 40 s, the alarm is raised, unless another alarm explains the silence. The limit is 20 election
+//!    timeouts, but at least 30 s.
+//! 4. While this node follows, the silence is cut to 32 s, and *fades* by 1 s in every 8 s. It is not reset, because
+//!    voters whose work fails take turns, and none of them may lead for 40 s at once.
+//!
+//! For example, node 3 is dead. Node 1 leads for 30 s, and then follows for 80 s, which leaves a silence of 20 s. When
+//! it leads again, it raises the alarm after another 20 s.
 
 use heapless::Vec;
 
 use crate::{Alarm, Duration, Instant, MemberKind, Node, NodeId, PeerView, Role, alarm::AlarmState};
 
-/// The election timeouts after which a member is silent. One that hears nobody sends at least every eight.
+/// The limit, in election timeouts. A member that hears nobody still sends at least once in eight.
 pub(super) const SILENCE_TIMEOUTS: u32 = 20;
 
-/// The shortest silence that raises an alarm. The restart of a member must raise none.
-const SILENCE_MIN: Duration = Duration::from_secs(30);
+/// The lowest limit. The restart of a member must raise no alarm.
+const SILENCE_LIMIT_MIN: Duration = Duration::from_secs(30);
 
-/// The election timeouts for which a member must stay silent after this node has followed a leader. It may have come
-/// back meanwhile, unheard.
+/// How far below the limit a follower keeps a silence, in election timeouts. The member may have come back unheard, and
+/// needs this time to answer when it is expected again.
 const RECHECK_TIMEOUTS: u32 = 4;
 
-/// A silence fades this many times more slowly than it has grown, while the node follows. Of five voters that take turns,
-/// each follows four times as long as it leads.
-const FADING: u64 = 8;
+/// The seconds as a follower that take one second off a silence. Of five voters that take turns, each follows for 4 s
+/// per second that it leads, so the silence still grows.
+const FOLLOWING_SECONDS_PER_FADED_SECOND: u64 = 8;
 
-/// The probes that fit into that silence, so that a lost one raises no alarm.
-const PROBES: u64 = 4;
+/// The limit divided by the time between two probes. With several probes, a lost one raises no alarm.
+const PROBES_PER_LIMIT: u64 = 4;
 
 #[derive(Debug)]
 pub(super) struct Silence<const P: usize> {
@@ -56,7 +68,7 @@ enum Contact {
 
 impl<const P: usize> Silence<P> {
     pub(super) fn new(timeout: Duration) -> Self {
-        let limit = (timeout * SILENCE_TIMEOUTS).max(SILENCE_MIN);
+        let limit = (timeout * SILENCE_TIMEOUTS).max(SILENCE_LIMIT_MIN);
         let carried_max = limit - timeout * RECHECK_TIMEOUTS;
         Self { limit, carried_max, updated_at: Instant::MIN, next_probe_at: Instant::MIN, members: Vec::new() }
     }
@@ -79,7 +91,7 @@ impl<const P: usize> Silence<P> {
         let elapsed = now - core::mem::replace(&mut self.updated_at, now);
         // A process that was frozen has not listened.
         let was_frozen = elapsed * 2 > limit;
-        let faded = Duration::from_micros(elapsed.as_micros() / FADING);
+        let faded = Duration::from_micros(elapsed.as_micros() / FOLLOWING_SECONDS_PER_FADED_SECOND);
 
         self.members.retain(|member| node.document().lists(member.id));
         for peer in node.peers(now) {
@@ -87,7 +99,7 @@ impl<const P: usize> Silence<P> {
             let was_heard = core::mem::take(&mut member.was_heard);
             member.silent_for = match contact(node, peer, was_heard) {
                 Contact::Missing if !was_frozen => member.silent_for + elapsed,
-                // If the work fails everywhere, no node leads for the whole limit at once.
+                // This node cannot tell, so the silence fades.
                 Contact::Unknown => member.silent_for.min(carried_max) - faded,
                 Contact::Missing | Contact::Present => Duration::ZERO,
             };
@@ -109,7 +121,7 @@ impl<const P: usize> Silence<P> {
         self.next_probe_at = next_probe_at;
     }
 
-    /// Returns the members that have been silent for a good part of the limit, or for longer.
+    /// Returns the members that have been silent for at least a quarter of the limit.
     pub(super) fn quiet_members(&self) -> impl Iterator<Item = NodeId> {
         self.members.iter().filter(|member| member.silent_for >= self.probe_interval()).map(|member| member.id)
     }
@@ -130,7 +142,7 @@ impl<const P: usize> Silence<P> {
     }
 
     const fn probe_interval(&self) -> Duration {
-        Duration::from_micros(self.limit.as_micros() / PROBES)
+        Duration::from_micros(self.limit.as_micros() / PROBES_PER_LIMIT)
     }
 
     fn entry(&mut self, id: NodeId) -> Option<&mut Watched> {

@@ -1,4 +1,11 @@
 //! Who gets an alert or a problem: mail addresses, a webhook, or notification services.
+//!
+//! A [`Recipients`] value has two forms. A rule states a *list*: mail addresses or a webhook, and URLs in `notify`.
+//! [`Recipients::split`] turns that list into *single deliveries*, each of which gets one row of the outbox. A single
+//! delivery has an empty `notify`, and is either the mail (or the webhook), or one `destination`.
+//!
+//! For example, `to = ["a@b.example"]` and `notify = ["ntfy://host/one/two"]` give three deliveries: the mail, the
+//! topic `one` and the topic `two`.
 
 use std::time::Duration;
 
@@ -57,13 +64,17 @@ pub struct Notice {
 }
 
 impl Recipients {
-    /// Splits the recipients into those that get a row of the outbox each: the mail or the webhook, and each destination.
+    /// Splits a list of recipients into single deliveries: the mail or the webhook first, and then each destination.
     ///
-    /// `usual` are the channels of the Settings page that take this kind of message. They count only if no recipient is named.
+    /// `usual` are the channels of the Settings page that take this kind of message. They count only if no recipient is
+    /// named.
     pub fn split<'a>(&self, usual: impl Iterator<Item = &'a UsualChannel>, digest: Duration) -> Vec<Self> {
         let has_address = !self.to.is_empty() || self.webhook.is_some();
-        let usual: Vec<_> = usual.filter(|_| !has_address && self.notify.is_empty()).collect();
-        let is_mailed = has_address || (self.notify.is_empty() && !usual.iter().any(|it| it.instead_of_mail));
+        let names_nobody = !has_address && self.notify.is_empty();
+        let usual: Vec<_> = if names_nobody { usual.collect() } else { Vec::new() };
+
+        let is_usual_mail_replaced = usual.iter().any(|channel| channel.instead_of_mail);
+        let is_mailed = has_address || (names_nobody && !is_usual_mail_replaced);
 
         let urls = self.notify.iter().chain(usual.iter().map(|channel| &channel.url));
         let of_destination = |destination| Self {
@@ -74,13 +85,14 @@ impl Recipients {
             ..Self::default()
         };
         let destinations = urls.flat_map(|url| Destination::parse(url).unwrap_or_default()).map(of_destination);
-        let mut all: Vec<_> = destinations.collect();
+        let mut deliveries: Vec<_> = destinations.collect();
 
-        // A later release may have stored a URL that this one cannot read.
-        if is_mailed || all.is_empty() {
-            all.insert(0, Self { notify: Vec::new(), ..self.clone() });
+        // Without any destination, fall back to the mail. A later release may have stored a URL that this one cannot
+        // read.
+        if is_mailed || deliveries.is_empty() {
+            deliveries.insert(0, Self { notify: Vec::new(), ..self.clone() });
         }
-        all
+        deliveries
     }
 }
 
@@ -94,7 +106,7 @@ impl Message {
 }
 
 impl Notice {
-    /// Returns the row of the outbox for a result of [`Recipients::split`].
+    /// Returns the row of the outbox for a single delivery, as [`Recipients::split`] returns it.
     pub fn to(&self, recipients: &Recipients) -> (MailText, Envelope) {
         match &recipients.destination {
             Some(destination) => self.message.to(destination),

@@ -1,4 +1,7 @@
 //! Reads the last stored list of a feed and its items, with which a new list is compared.
+//!
+//! The table `price_lists` has a row for each received list. The table `last_lists` has one row for each feed: a
+//! `LastList`, which says how the feed's last stored list was read, for example which column was the key.
 
 use std::collections::HashMap;
 
@@ -19,8 +22,11 @@ use crate::write::Write;
 
 const KEEP: &str = "INSERT INTO last_lists (feed, list) VALUES ($1, $2) ON CONFLICT (feed) DO UPDATE SET list = $2";
 
-/// New settings let a stored list wait again. It keeps its report until it is read. A report may quote a NUL from a file,
-/// and PostgreSQL reads no JSON with one.
+/// Finds a feed's latest list that was begun and not refused.
+///
+/// It tests the report, and not for the state `stored`: new settings put a stored list back to waiting, but the list
+/// keeps its report until it is read again. `replace` is there because a report may quote a NUL from a file, and
+/// PostgreSQL reads no JSON with one.
 const LAST_STORED: &str = r"
     SELECT id FROM price_lists
     WHERE feed = $1 AND started_at_ms > 0 AND state <> 'outdated' AND report <> '{}'
@@ -63,7 +69,7 @@ struct LastListRow {
 }
 
 impl Store {
-    /// Returns what a feed remembers of its last stored list.
+    /// Returns how the last stored list of a feed was read; none if `last_lists` has no row for the feed.
     pub async fn last_list(&self, feed: &str) -> Result<Option<LastList>, DatabaseError> {
         self.read("SELECT list FROM last_lists WHERE feed = $1", &[&feed]).await?.value()
     }
@@ -87,13 +93,16 @@ impl Store {
         Ok(rows.into_iter().filter_map(|row| Some((row.feed, row.list.reading.numbers?))).collect())
     }
 
-    /// Returns the row of the list that a feed has stored last, for a feed of a release that remembered nothing.
+    /// Returns the row in `price_lists` of the list that a feed has stored last.
+    ///
+    /// This is the fallback if [`Store::last_list`] returns none. Release 0.2.0 has no table `last_lists`, so after an
+    /// upgrade from it, a feed has stored lists but no row there.
     pub async fn last_stored_list(&self, feed: &str) -> Result<Option<PriceList>, DatabaseError> {
         let Some(id) = self.read(LAST_STORED, &[&feed]).await?.value()? else { return Ok(None) };
         self.price_list(id).await
     }
 
-    /// Sets what a feed remembers.
+    /// Stores the value that [`Store::last_list`] returns for a feed.
     pub async fn keep_last_list(&self, token: &Token, feed: &str, last: &LastList) -> Result<(), DatabaseError> {
         let mut write = self.write(token).await?;
         keep(&mut write, feed, last).await?;
@@ -105,7 +114,7 @@ impl Store {
         Ok(!rows::with_items(&mut self.session().await?, &[feed]).await?.is_empty())
     }
 
-    /// Returns those of some items that are not gone.
+    /// Returns a summary of each item with one of these ids. Items that are gone are left out.
     pub async fn present_summaries(
         &self,
         ids: &[String],
@@ -123,7 +132,10 @@ impl Store {
         Ok(summaries)
     }
 
-    /// Returns the time of each feed's newest stored list, unless it came from a link, which each request confirms.
+    /// Returns the modification time of each feed's newest stored list.
+    ///
+    /// A feed whose newest list came from a link is left out: each request of the link confirms that list, however old
+    /// it is.
     pub async fn uploaded_list_times(&self) -> Result<HashMap<String, i64>, DatabaseError> {
         let rows: Vec<NewestListRow> = self.read(NEWEST_LISTS, &[]).await?.all()?;
         let uploaded = rows.into_iter().filter(|row| !link::is_path_of_link(&row.path));

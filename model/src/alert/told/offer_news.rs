@@ -1,4 +1,11 @@
 //! Decides whether an alert about an offer only repeats the price or the return to stock that a person knows.
+//!
+//! A price is *told* once an alert has named it. A later alert repeats it, and is left out, if the new price is no
+//! lower, and the price has stayed less than 5 % above the told one since. After €98 was told, €100 → €98 is left out.
+//! €100 → €97 is sent, and so is €103 → €98.
+//!
+//! A return to stock repeats only a return that was told within the last 24 hours, and only under the same condition on
+//! the price.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -158,8 +165,10 @@ mod tests {
     use super::*;
     use crate::alert::told::{share, tests::falling_change};
 
-    /// Returns the places of the pages that a person hears of. The pages are some hours apart, and `!` marks one that is sold
-    /// out. Each fall and each return raises `event`.
+    /// Returns the indexes, from 0, of the readings that a person gets an alert about.
+    ///
+    /// `pages` has the price in euros at each reading, and `!` marks one that is sold out. The readings are `hours`
+    /// apart. Each fall and each return raises `event`.
     fn heard(pages: &str, hours: i64, event: Event) -> Vec<i64> {
         let stock = |page: &str| Some(if page.starts_with('!') { Stock::OutOfStock } else { Stock::InStock });
         let price = |page: &str| format!("€{}", page.trim_start_matches('!')).parse().ok();
@@ -184,17 +193,27 @@ mod tests {
             }
             history.insert(0, change);
         }
-        share(&all, &[vec![]])[0].news.iter().map(|place| all[*place].change_id).collect()
+        told_ids(&all)
+    }
+
+    /// Returns the ids of the changes whose news reach a person who has been told nothing before.
+    fn told_ids(news: &[News]) -> Vec<i64> {
+        share(news, &[vec![]])[0].news.iter().map(|index| news[*index].change_id).collect()
     }
 
     #[test]
     fn a_price_is_told_again_only_after_it_was_5_percent_higher() {
+        // 98 is told (1). 102.80 is only 4.9 % above it, so the falls to 99 and 98 are left out. 97 is lower (7).
+        // 101.85 is 5 % above that, so 97 is told again (9).
         assert_eq!(heard("100 98 100 98 102.80 99 98 97 101.85 97", 1, Event::AnyFall), [1, 7, 9]);
+        // 89 is told (1). 91 is higher, but follows 120 (3). 89.50 is lower than 91 (4).
         assert_eq!(heard("100 89 120 91 89.50", 1, Event::Target), [1, 3, 4]);
     }
 
     #[test]
     fn a_return_to_stock_is_told_once_a_day_unless_it_is_cheaper() {
+        // The item returns at the readings 1, 3, 5 and 7, the last time for a euro less. The returns are first 2 hours
+        // apart, and then 24.
         let flapping = "!79 79 !79 79 !79 79 !79 78";
         assert_eq!(heard(flapping, 1, Event::BackInStock), [1, 7]);
         assert_eq!(heard(flapping, 12, Event::BackInStock), [1, 3, 5, 7]);
@@ -202,6 +221,8 @@ mod tests {
 
     #[test]
     fn a_cheap_variant_that_comes_and_goes_is_told_once_a_day() {
+        // A product costs €249, and €199 while its cheap variant can be bought. The variant returns at the hours 1, 3,
+        // 5 and 26. Only the first return is told, and the one that comes more than a day later.
         let returns_at = |hour: i64, kind: ChangeKind| {
             let at_ms = hour * 3_600_000;
             let mut change = falling_change(hour, "product", "€199", [at_ms - 1, at_ms]);
@@ -213,23 +234,29 @@ mod tests {
         };
         for kind in [ChangeKind::Changed, ChangeKind::Back] {
             let news = [1, 3, 5, 26].map(|hour| returns_at(hour, kind));
-            assert_eq!(share(&news, &[vec![]])[0].news, [0, 3], "{kind:?}");
+            assert_eq!(told_ids(&news), [1, 26], "{kind:?}");
         }
     }
 
     #[test]
     fn a_variant_that_was_only_dearer_in_between_has_not_returned() {
-        let news = [1, 3].map(|id| {
+        // A product falls from €249 to €199, rises again, and falls once more. Its variant is never sold out.
+        let first_fall = 1;
+        let second_fall = 3;
+        let news = [first_fall, second_fall].map(|id| {
             let change = falling_change(id, "product", "€199", [id - 1, id]);
             let mut news = News::new(&change, &[Event::AnyFall]);
             news.add_cause(&change);
             news
         });
-        assert_eq!(share(&news, &[vec![]])[0].news, [0, 1]);
+
+        // A second return within a day would be left out. A second fall from a clearly higher price is told.
+        assert_eq!(told_ids(&news), [first_fall, second_fall]);
     }
 
     #[test]
     fn a_change_that_is_reported_for_another_reason_repeats_nothing() {
+        // A rule that reports every change gets both falls to 98.
         assert_eq!(heard("100 98 100 98", 1, Event::Changed), [1, 3]);
     }
 }

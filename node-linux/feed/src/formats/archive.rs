@@ -39,6 +39,7 @@ impl Source {
         } else if content.starts_with(ZIP) {
             let zip = Zip::open(content.clone())?;
             if DOCUMENT_PARTS.iter().any(|part| zip.find(part).is_some()) {
+                // A workbook is a ZIP file too, but it is the list itself.
                 Packing::None(content)
             } else {
                 let name = choose(zip.0.file_names().flatten().map(Into::into).collect(), name)?;
@@ -50,7 +51,7 @@ impl Source {
         Ok(Self { packing, budget })
     }
 
-    /// Returns the packing in words, to follow the format.
+    /// Returns the words that follow the name of the format in a report, such as ", in a gzip file".
     pub(crate) fn describe(&self) -> String {
         match &self.packing {
             Packing::None(_) => String::new(),
@@ -89,11 +90,16 @@ impl Source {
 
 impl Zip {
     pub(crate) fn open(content: Bytes) -> Result<Self, Refusal> {
+        // `ZipArchive::new` loads the whole directory of the archive, which takes ten times its size in memory. So a
+        // trial comes first, through a reader that fails after 1 MiB.
         ZipArchive::new(LimitedReader::to_directory(Cursor::new(&content))).map_err(Refusal::damaged)?;
+
+        // An archive keeps its reader, and the files may be larger than that limit. So open it again without one.
         ZipArchive::new(Cursor::new(content)).map(Self).map_err(Refusal::damaged)
     }
 
-    /// Returns the place of a file. Some programs write another case or backslashes.
+    /// Returns the index of a file in the archive. `xl/workbook.xml` also finds `XL\Workbook.xml`, as some programs
+    /// write it.
     pub(crate) fn find(&self, name: &str) -> Option<usize> {
         let plain = |byte: &u8| if *byte == b'\\' { b'/' } else { byte.to_ascii_lowercase() };
         let is_it = |own: &[u8]| own.iter().map(plain).eq(name.as_bytes().iter().map(plain));
@@ -105,34 +111,40 @@ impl Zip {
         self.find(name).and_then(|place| self.0.by_index_raw(place).ok().map(|file| file.size())).unwrap_or_default()
     }
 
-    /// Returns a reader of a file, which holds it to the size that it states.
+    /// Returns a reader of a file. The reader fails if the file unpacks to more than the size that the archive states.
     pub(crate) fn part<'a>(&'a mut self, name: &str, budget: MemoryBudget) -> Result<impl Read + use<'a>, Refusal> {
         let place = self.find(name).ok_or_else(|| Refusal::damaged(format_args!("it lacks {}", quoted([name]))))?;
         let file = self.0.by_index(place).map_err(Refusal::damaged)?;
-        let size = Some(file.size()).filter(|size| *size <= budget.size_max).ok_or_else(|| budget.too_large())?;
+        let size = file.size();
+        if size > budget.size_max {
+            return Err(budget.too_large());
+        }
         Ok(LimitedReader::new(file, size, Refusal::damaged("a part is larger than it states")))
     }
 }
 
-/// Returns the name of the list in an archive.
+/// Returns the name of the list in an archive: the `wanted` file, or else the only file of the likeliest kind.
+///
+/// The kinds are, in order: CSV and Excel files; text files other than a readme or a licence; `.ods`, `.xml` and
+/// `.yml`; any text file; any file. So `prices.csv` wins over `notes.txt`, and two CSV files are refused.
 fn choose(mut names: Vec<String>, wanted: Option<&str>) -> Result<String, Refusal> {
-    let last = |name: &str| name.rsplit(['/', '\\']).next().unwrap_or_default().to_lowercase();
-    // macOS adds hidden files.
-    names.retain(|name| !last(name).is_empty() && !last(name).starts_with('.'));
+    let base_name = |name: &str| name.rsplit(['/', '\\']).next().unwrap_or_default().to_lowercase();
+    // Drop folders, and hidden files such as `._prices.csv`, which macOS adds.
+    names.retain(|name| !base_name(name).is_empty() && !base_name(name).starts_with('.'));
     if let Some(wanted) = wanted {
-        let found = names.iter().find(|name| *name == wanted || last(name) == wanted.to_lowercase());
+        let found = names.iter().find(|name| *name == wanted || base_name(name) == wanted.to_lowercase());
         let missing =
             || Refusal(format!("the archive has no file {wanted:?}: set `file` to one of {}", quoted(&names)));
         return found.cloned().ok_or_else(missing);
     }
 
-    let with = |endings: &[&str]| -> Vec<_> {
-        names.iter().filter(|name| endings.iter().any(|ending| last(name).ends_with(ending))).collect()
+    let ending_in = |endings: &[&str]| -> Vec<_> {
+        names.iter().filter(|name| endings.iter().any(|ending| base_name(name).ends_with(ending))).collect()
     };
-    let tables = with(&[".csv", ".tsv", ".xlsx", ".xlsm", ".xls"]);
-    let mut texts = with(&[".txt"]);
-    texts.retain(|name| !["readme", "liesmich", "licen"].iter().any(|start| last(name).starts_with(start)));
-    let lists = [tables, texts, with(&[".ods", ".xml", ".yml"]), with(&[".txt"]), with(&[""])];
+    let tables = ending_in(&[".csv", ".tsv", ".xlsx", ".xlsm", ".xls"]);
+    let mut texts = ending_in(&[".txt"]);
+    texts.retain(|name| !["readme", "liesmich", "licen"].iter().any(|start| base_name(name).starts_with(start)));
+    let lists = [tables, texts, ending_in(&[".ods", ".xml", ".yml"]), ending_in(&[".txt"]), ending_in(&[""])];
     match lists.iter().find(|lists| !lists.is_empty()).map(Vec::as_slice) {
         Some([only]) => Ok((*only).clone()),
         Some(several) => {

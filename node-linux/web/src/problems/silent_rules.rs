@@ -1,5 +1,17 @@
-//! Rules that cannot fire, because the stored items lack a field, a number or a price that they need, or have a
+//! Finds rules that cannot fire, because the stored items lack a field, a number or a price that they need, or have a
 //! value that a limit cannot judge.
+//!
+//! A *need* is something that at least one item must have for a rule to fire. A rule with a limit on `weight` needs a
+//! number in the field `weight`. If the site calls that field `mass`, the need is *unmet*, and the rule is a problem.
+//!
+//! Each time the problems are listed, a need is checked by a *search* in the database:
+//!
+//! 1. If one of the latest 50 items meets the need, it is met. Without any items, nothing is reported.
+//! 2. Otherwise the search reads 50 items that have the field, or 50 from each end of the order by price.
+//! 3. If none of those meets the need either, it is unmet.
+//!
+//! A met need is not searched for again for ten minutes. An unmet one is searched for every time, so that its problem
+//! ends as soon as a fitting item is stored.
 
 use std::{collections::HashMap, time::Duration};
 
@@ -16,14 +28,15 @@ use tokio::{sync::watch, time::Instant};
 use super::entry::{ProblemEntry, ProblemKind};
 use crate::{WebState, definitions::Defined};
 
-/// Items that one search reads.
+/// Number of items that each query of a search reads.
 const SAMPLE_LEN: Option<u32> = Some(50);
 
-/// Time for which a need counts as met. An unmet one is searched for at each reading, so that its problem ends at once.
-const MET_FOR: Duration = Duration::from_secs(600);
+/// Time for which a met need is not searched for again.
+const MET_NEED_CACHE_TIME: Duration = Duration::from_secs(600);
 
-/// Most needs that one reading of the problems searches for. The next readings take the others.
-const SEARCHES_MAX: usize = 100;
+/// Most searches each time the problems are listed. Of 150 met needs, the first listing checks 100 and remembers them,
+/// and the second checks the other 50. A need that was not checked is not reported.
+const SEARCHES_PER_LISTING_MAX: usize = 100;
 
 /// A need among the items of one site, or of all.
 type SiteNeed = (Option<String>, Need);
@@ -41,21 +54,22 @@ pub(super) async fn read(
     defined: &Defined,
     numbers: &FeedNumbers,
 ) -> Result<Vec<ProblemEntry>, DatabaseError> {
-    web.met_needs.0.send_modify(|met| met.retain(|_, at| at.elapsed() < MET_FOR));
+    web.met_needs.0.send_modify(|met| met.retain(|_, at| at.elapsed() < MET_NEED_CACHE_TIME));
     let mut searches = Searches { web, numbers, unmet: Vec::new(), count: 0 };
 
     let muted = web.database.muted_limits().await?;
     let is_of_rule =
         |muted: &MutedLimit, rule: &Rule| muted.rule == rule.recipients.rule && rule.limits.contains(&muted.limit);
-    // A rule may have changed since the leader's search.
+    // The leader has stored the limits that cannot judge a value. Leave out those that their rule no longer has.
     let current = muted.present().filter(|muted| defined.rules.iter().any(|rule| is_of_rule(muted, rule)));
     let mut entries: Vec<_> = current.map(muted_entry).collect();
 
-    // The watchlist tells the problems of tracked products.
+    // Skip the rules about a tracked product. The watchlist reports its problems.
     let is_of_product = |rule: &&Rule| rule.site.as_ref().is_some_and(|site| defined.product(site).is_some());
     let rules: Vec<_> = defined.rules.iter().filter(|rule| !is_of_product(rule)).collect();
     for rule in &rules {
         for group in rule.needs() {
+            // A limit that has an entry above needs no second one.
             let is_listed =
                 |muted: &MutedLimit| is_of_rule(muted, rule) && group == [Need::Number(muted.limit.field.clone())];
             if !muted.present().any(is_listed) && searches.are_all_unmet(rule, &group).await? {
@@ -70,7 +84,7 @@ pub(super) async fn read(
     Ok(entries)
 }
 
-/// The searches of one reading.
+/// The searches for one listing of the problems.
 struct Searches<'a> {
     web: &'a WebState,
     numbers: &'a FeedNumbers,
@@ -92,7 +106,7 @@ impl Searches<'_> {
         if self.unmet.contains(&key) {
             return Ok(true);
         }
-        if self.count >= SEARCHES_MAX || self.web.met_needs.0.borrow().contains_key(&key) {
+        if self.count >= SEARCHES_PER_LISTING_MAX || self.web.met_needs.0.borrow().contains_key(&key) {
             return Ok(false);
         }
 
@@ -140,7 +154,7 @@ async fn search(
         Need::Field(path) | Need::Number(path) => nested::splits(path)
             .map(|(name, _)| ItemSelection { field: Some(name.to_owned()), ..all.clone() })
             .collect(),
-        // These orders begin with the first and the last currency.
+        // Items are sorted by currency first, so the two orders find items of the first and of the last currency.
         Need::Price | Need::PriceIn(_) | Need::Stock => {
             Vec::from([ItemSort::PriceAsc, ItemSort::PriceDesc].map(|sort| ItemSelection { sort, ..all.clone() }))
         }
@@ -151,6 +165,7 @@ async fn search(
             Err(DatabaseError::Invalid(_)) => continue,
             page => page?,
         };
+        // The query has stopped before it found an item. That proves nothing, so no problem is reported.
         let is_cut_short = page.rows.is_empty() && page.next.is_some();
         if is_cut_short || page.rows.iter().any(meets_need) {
             return Ok(Evidence::Met);

@@ -1,4 +1,7 @@
 //! Describes a column by its heading's words and its first cells.
+//!
+//! Each method tests whether the cells look like one kind of content. *Most* always means at least four fifths: a
+//! column with 8 URLs among 10 cells has URLs, and one with 7 has not.
 
 use std::collections::HashSet;
 
@@ -30,7 +33,7 @@ const WHOLE_PRICE_MIN: f64 = 100.0;
 pub(super) struct Profile<'r> {
     pub(super) column: usize,
     pub(super) hint: Hint,
-    /// The cells that are neither empty nor fillers.
+    /// The cells that are not empty, and do not just stand in for a missing value.
     cells: Vec<&'r Cell>,
     rows: usize,
 }
@@ -51,7 +54,7 @@ impl<'r> Profile<'r> {
         self.cells.iter().map(|cell| &cell.text).collect::<HashSet<_>>().len()
     }
 
-    /// Returns whether most rows have a cell of their own.
+    /// Returns whether the column has nearly as many different cells as there are rows.
     pub(super) fn is_mostly_unique(&self) -> bool {
         is_most(self.distinct(), self.rows)
     }
@@ -72,15 +75,30 @@ impl<'r> Profile<'r> {
         self.most(is_code)
     }
 
-    /// Returns whether the cells alone show that they are article numbers.
+    /// Returns whether the cells alone show that they are article numbers. Each row must have a code of its own.
+    ///
+    /// | cells | result | why |
+    /// |---|---|---|
+    /// | `AB-12`, `AB-13` | yes | codes that are no numbers |
+    /// | `00417`, `00982` | yes | no amount is padded with zeros |
+    /// | `10417`, `10982` in the first column | yes | numbers of one length, with at least four digits |
+    /// | `10417`, `10982` in another column | no | they may be prices, weights or pieces |
+    /// | `001`, `002` | no | positions, which the next list may give to other articles |
     pub(super) fn has_article_numbers(&self) -> bool {
-        let len = self.cells.first().map_or(0, |cell| cell.text.len());
-        let is_padded = |cell: &Cell| cell.text.len() > 1 && cell.text.starts_with('0');
-        let are_numbers = 2 * self.count(|cell| amount(cell).is_some() && !is_padded(cell)) > self.cells.len();
-        // Numbers further right are as likely prices, weights or pieces, which change.
-        let are_regular = self.column == 0 && len >= CODE_DIGITS_MIN && self.most(|cell| cell.text.len() == len);
+        let are_unique = self.has_evidence() && self.distinct() == self.rows;
         let are_codes = self.has_codes() && !self.most(is_position_or_size);
-        self.has_evidence() && self.distinct() == self.rows && are_codes && (!are_numbers || are_regular)
+        if !are_unique || !are_codes {
+            return false;
+        }
+
+        let is_padded = |cell: &Cell| cell.text.len() > 1 && cell.text.starts_with('0');
+        let may_be_amounts = 2 * self.count(|cell| amount(cell).is_some() && !is_padded(cell)) > self.cells.len();
+        if !may_be_amounts {
+            return true;
+        }
+
+        let len = self.cells.first().map_or(0, |cell| cell.text.len());
+        self.column == 0 && len >= CODE_DIGITS_MIN && self.most(|cell| cell.text.len() == len)
     }
 
     pub(super) fn has_texts(&self) -> bool {
@@ -134,6 +152,7 @@ impl<'r> Profile<'r> {
             && !is_most(self.amounts(|it| it.amount.approximate() >= WHOLE_PRICE_MIN), self.cells.len())
     }
 
+    /// Counts the cells with an amount that passes the test.
     fn amounts(&self, test: impl Fn(&CellPrice<'_>) -> bool) -> usize {
         self.count(|cell| amount(cell).is_some_and(|it| test(&it)))
     }
@@ -170,6 +189,8 @@ fn is_url(cell: &Cell) -> bool {
     cell.text.starts_with("http://") || cell.text.starts_with("https://")
 }
 
+/// Returns whether a cell is one word with a digit, such as `AB-12`, but no measure (`500g`), file name (`a1.jpg`),
+/// price (`9.90`), URL or date.
 fn is_code(cell: &Cell) -> bool {
     let text = cell.text.as_str();
     // A pack size may be written as `100g/box`.

@@ -41,6 +41,15 @@ struct Level<'a> {
     is_last: bool,
 }
 
+/// A horizontal piece of the line. Its coordinates are in percent of the chart, from the top left corner.
+struct Segment {
+    start: f64,
+    end: f64,
+    y: f64,
+    /// Whether the line has a gap after it.
+    is_last: bool,
+}
+
 /// What a chart shows.
 #[derive(Clone, Copy)]
 pub(crate) enum Subject<'a> {
@@ -101,14 +110,16 @@ impl Subject<'_> {
         }
     }
 
-    /// Returns an id for a part of the chart of the price. A page may have several charts of numbers.
+    /// Returns `id` for the chart of the price, and none for others. Ids must be unique, and a page may have several
+    /// charts of numbers.
     fn id(self, id: &str) -> Option<&str> {
         matches!(self, Self::Price).then_some(id)
     }
 }
 
 impl Axes {
-    /// Covers the levels, as far as they are in the `period`, and the `marks`. Returns none if there is no level.
+    /// Returns axes that cover the levels within the `period`, and the `marks`, such as the target price. Returns none
+    /// if there is no level.
     fn new(subject: Subject<'_>, levels: &[&Level<'_>], marks: &[&Money], period: Range<i64>) -> Option<Self> {
         let start_ms = levels.iter().map(|level| level.start_ms).min()?.max(period.start);
         let marks = marks.iter().filter_map(|price| price.micros());
@@ -133,8 +144,12 @@ impl Axes {
     }
 
     fn path(&self, levels: &[Level<'_>]) -> String {
-        let end = |level: &Level<'_>| level.end_ms.map_or(100.0, |at_ms| self.x(at_ms));
-        line(levels.iter().map(|level| (self.x(level.start_ms), end(level), self.y(level.price), level.is_last)))
+        line(levels.iter().map(|level| Segment {
+            start: self.x(level.start_ms),
+            end: level.end_ms.map_or(100.0, |at_ms| self.x(at_ms)),
+            y: self.y(level.price),
+            is_last: level.is_last,
+        }))
     }
 
     /// Returns the path of a line across the chart.
@@ -296,6 +311,7 @@ fn legend(site: &str, others: &[(String, Vec<PriceStep>)]) -> Markup {
     }
 }
 
+/// Returns a level for each step that has a price in the latest currency. The other steps leave a gap in the line.
 fn levels(steps: &[PriceStep]) -> Vec<Level<'_>> {
     let currency = price_history::latest(steps).map(|price| &price.currency);
     let drawn = |index: usize| {
@@ -318,27 +334,32 @@ fn levels(steps: &[PriceStep]) -> Vec<Level<'_>> {
     (0..steps.len()).filter_map(level).collect()
 }
 
-/// Returns the path through levels: each has its start, its end, its height, and whether the line ends after it.
+/// Returns the SVG path through the segments. A price holds until the next one, so the line has steps, as in
+/// `M0.0 80.0H40.0V20.0H100.0`.
 ///
-/// A price holds until the next one, so the line has steps. The path's length is limited by the [`COLUMNS`].
-fn line(levels: impl Iterator<Item = (f64, f64, f64, bool)>) -> String {
+/// Segments that start in the same one of the [`COLUMNS`] are merged into a vertical stroke from the highest to the
+/// lowest. That limits the length of the path, and keeps the extremes.
+fn line(segments: impl Iterator<Item = Segment>) -> String {
     let column = |x: f64| (x / 100.0 * COLUMNS).round();
     let mut path = String::new();
-    let mut is_broken = true;
-    let mut passed = None::<(f64, f64)>;
-    let mut levels = levels.peekable();
-    while let Some((start, end, y, is_last)) = levels.next() {
-        let (top, bottom) = passed.take().map_or((y, y), |(top, bottom)| (top.min(y), bottom.max(y)));
-        if levels.peek().is_some_and(|(next, ..)| column(*next) == column(start)) {
-            passed = Some((top, bottom));
+    let mut is_after_gap = true;
+    // The top and the bottom of the earlier segments in the present column.
+    let mut merged = None::<(f64, f64)>;
+
+    let mut segments = segments.peekable();
+    while let Some(Segment { start, end, y, is_last }) = segments.next() {
+        let (top, bottom) = merged.take().map_or((y, y), |(top, bottom)| (top.min(y), bottom.max(y)));
+        if segments.peek().is_some_and(|next| column(next.start) == column(start)) {
+            merged = Some((top, bottom));
             continue;
         }
-        path += &if is_broken { format!("M{start:.1} {top:.1}") } else { format!("V{top:.1}") };
+
+        path += &if is_after_gap { format!("M{start:.1} {top:.1}") } else { format!("V{top:.1}") };
         if top < bottom {
             path += &format!("V{bottom:.1}V{y:.1}");
         }
         path += &format!("H{end:.1}");
-        is_broken = is_last;
+        is_after_gap = is_last;
     }
     path
 }
@@ -369,12 +390,12 @@ mod tests {
 
     #[test]
     fn a_long_history_has_a_short_path_that_keeps_its_extremes() {
-        let level = |index: i32| {
+        let segment = |index: i32| {
             let y = if index == 33_333 { 100.0 } else { f64::from(index % 50) };
-            (f64::from(index) / 1000.0, f64::from(index + 1) / 1000.0, y, false)
+            Segment { start: f64::from(index) / 1000.0, end: f64::from(index + 1) / 1000.0, y, is_last: false }
         };
 
-        let path = line((0..100_000).map(level));
+        let path = line((0..100_000).map(segment));
         assert!(path.len() < 30_000 && path.contains("V100.0") && path.ends_with("H100.0"), "{path}");
     }
 }

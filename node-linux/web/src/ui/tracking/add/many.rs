@@ -23,16 +23,17 @@ use crate::{
     },
 };
 
-/// URLs that are read before they are saved, and the longest time for that.
+/// Most URLs that get a preview, and the longest time for all previews. The other URLs can be tracked without one.
 const READ_MAX: usize = 40;
 const READ_TIME_MAX: Duration = Duration::from_secs(30);
 
 /// Shops that are read at once. The pages of one shop are read one after the other.
 const SHOPS_AT_ONCE: usize = 4;
 
-/// Most bytes of pictures in a page.
+/// Most bytes of pictures that the page embeds. Previews beyond that are shown without their picture.
 const PICTURES_SIZE_MAX: usize = 6 << 20;
 
+/// Saves the ticked URLs if the user has asked for that. Otherwise, or if that is refused, shows the previews.
 pub(super) async fn respond(operator: &Operator, data: FormData, urls: &[Url]) -> Response {
     let is_saving = data.get("action") == "save";
     let mut refusal = None;
@@ -50,6 +51,7 @@ pub(super) async fn respond(operator: &Operator, data: FormData, urls: &[Url]) -
             Err(problem) => refusal = Some(problem),
         }
     }
+
     let readings = read(operator, urls).await;
     let main = html! {
         div.heading { h1 { "Add " (urls.len()) " products" } }
@@ -88,18 +90,25 @@ async fn read(operator: &Operator, urls: &[Url]) -> BTreeMap<Url, Result<SitePre
     for url in urls.iter().take(READ_MAX) {
         shops.entry(url.host_str().map(str::to_owned)).or_default().push(url.clone());
     }
+
     let previewer = &Previewer::new(operator);
     let read_one = |url: Url| async move { (previewer.read(&WantedSite::for_product(&url).site).await, url) };
     let shops: Vec<_> = shops.into_values().map(|urls| stream::iter(urls).then(read_one).boxed()).collect();
     let mut responses = stream::iter(shops).flatten_unordered(SHOPS_AT_ONCE);
+
     let deadline = Instant::now() + READ_TIME_MAX;
     let mut readings = BTreeMap::new();
-    let mut size = 0;
+    let mut pictures_size = 0;
     while let Ok(Some((response, url))) = timeout_at(deadline, responses.next()).await {
-        let reading = response.and_then(|mut read| {
-            size += read.picture.as_ref().map_or(0, String::len);
-            read.picture.take_if(|_| size > PICTURES_SIZE_MAX);
-            read.failure.take().map_or(Ok(read), |failure| Err(Problem::unprocessable(failure)))
+        let reading = response.and_then(|mut preview| {
+            pictures_size += preview.picture.as_ref().map_or(0, String::len);
+            if pictures_size > PICTURES_SIZE_MAX {
+                preview.picture = None;
+            }
+            match preview.failure.take() {
+                Some(failure) => Err(Problem::unprocessable(failure)),
+                None => Ok(preview),
+            }
         });
         readings.insert(url, reading.map_err(|problem| form::reason(&problem, &[])));
     }
