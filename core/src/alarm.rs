@@ -383,8 +383,8 @@ pub(crate) struct RecurringAlarm {
 impl RecurringAlarm {
     pub(crate) const CLEAR: Self = Self { state: AlarmState::Clear, node: NodeId(0), until: Instant::MIN };
 
-    /// Lasts longer than two intervals between handshake requests.
-    const TIMEOUTS: u32 = 10;
+    /// How long the alarm lasts, in election timeouts. That is longer than two intervals between handshake requests.
+    const DURATION_TIMEOUTS: u32 = 10;
 
     /// Raises or prolongs the alarm. It keeps naming the first node, so that several do not flood the program.
     pub(crate) fn raise(&mut self, node: NodeId, now: Instant, timing: &Timing) {
@@ -397,7 +397,7 @@ impl RecurringAlarm {
 
     /// Prolongs the alarm, if it is raised.
     pub(crate) fn prolong(&mut self, now: Instant, timing: &Timing) {
-        self.until = now + timing.election_timeout_max * Self::TIMEOUTS;
+        self.until = now + timing.election_timeout_max * Self::DURATION_TIMEOUTS;
     }
 
     pub(crate) fn expire(&mut self, now: Instant) {

@@ -73,7 +73,7 @@ pub(crate) use leader::Answer;
 use leader::Leadership;
 pub(crate) use outgoing::Outgoing;
 use peer::{Peer, Pending};
-pub(crate) use resets::ATTEMPT_MAX;
+pub(crate) use resets::ATTEMPT_TIME_MAX;
 use resets::Resets;
 use rules::Rules;
 #[cfg(feature = "messages")]

@@ -6,20 +6,20 @@
 pub(crate) struct VoterSet(u64);
 
 /// The bit of this node. Peers have the bits of their index in the configuration, at most 62.
-const OWN: usize = 63;
+const OWN_BIT: usize = 63;
 
 impl VoterSet {
     pub(crate) const EMPTY: Self = Self(0);
 
     /// This node alone.
-    pub(crate) const OWN: Self = Self(1 << OWN);
+    pub(crate) const OWN: Self = Self(1 << OWN_BIT);
 
     pub(crate) fn insert(&mut self, peer: usize) {
         self.0 |= 1 << (peer % 64);
     }
 
     pub(crate) fn insert_own(&mut self) {
-        self.insert(OWN);
+        self.insert(OWN_BIT);
     }
 
     pub(crate) fn contains(self, peer: usize) -> bool {
@@ -27,7 +27,7 @@ impl VoterSet {
     }
 
     pub(crate) fn contains_own(self) -> bool {
-        self.contains(OWN)
+        self.contains(OWN_BIT)
     }
 
     #[inline(never)] // Saves 240 bytes on a Cortex-M3.

@@ -21,7 +21,7 @@ pub use self::{
 use crate::flash::Endurance;
 
 /// The failed writes in a row after which a page is left.
-const FAILURES_MAX: u8 = 3;
+const FAILED_WRITES_MAX: u8 = 3;
 
 /// The place of the next record. A [`Scan`] finds it.
 ///
@@ -70,7 +70,7 @@ impl Cursor {
     ///
     /// It may read as erased already. A torn erasure can leave cells that do so only for a while.
     pub fn make_room(&mut self, record: &Record<'_>) -> Option<Range<u32>> {
-        if self.free >= record.size && self.failures < FAILURES_MAX {
+        if self.free >= record.size && self.failures < FAILED_WRITES_MAX {
             return None;
         }
 

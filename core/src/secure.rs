@@ -57,7 +57,7 @@ pub(crate) use stranger::FromStranger;
 use stranger::Visitor;
 
 /// A peer gets a handshake request after at least this many messages without an answer.
-const UNANSWERED_MIN: u16 = 8;
+const UNANSWERED_MESSAGES_MIN: u16 = 8;
 
 /// This node's configuration and persistent state, which [`crate::Election`] owns.
 #[derive(Clone, Copy, Debug)]
@@ -133,7 +133,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
         let mut connections = Self {
             session: draw_session([config.seed, u64::from_le_bytes(state.salt), state.boot.0.into()]),
             connections: Vec::new(),
-            unanswered_max: u16::try_from(heartbeats).unwrap_or(u16::MAX).max(UNANSWERED_MIN),
+            unanswered_max: u16::try_from(heartbeats).unwrap_or(u16::MAX).max(UNANSWERED_MESSAGES_MIN),
             unknown_id_limit: RateLimit::new(now),
             visitor: None,
             sent_to_visitors: 0,

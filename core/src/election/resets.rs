@@ -7,7 +7,7 @@ use crate::time::Duration;
 
 /// Work that runs for longer has not waited for a timeout, but has worked. Linux gives up a TCP connection after about
 /// 15 minutes.
-pub(crate) const ATTEMPT_MAX: Duration = Duration::from_secs(30 * 60);
+pub(crate) const ATTEMPT_TIME_MAX: Duration = Duration::from_secs(30 * 60);
 
 /// The resets of the peer that got this node's latest transfer. The counts are small, because a [`crate::Node`] cannot
 /// grow. Recordings have the fields in this order.
@@ -16,7 +16,7 @@ pub(crate) const ATTEMPT_MAX: Duration = Duration::from_secs(30 * 60);
 pub(super) struct Resets {
     /// How long its latest leadership has lasted.
     led_seconds: u16,
-    /// How many of its leaderships were followed by a restart, since one has lasted for [`ATTEMPT_MAX`].
+    /// How many of its leaderships were followed by a restart, since one has lasted for [`ATTEMPT_TIME_MAX`].
     count: u8,
     /// The peer has led in its present incarnation.
     has_led: bool,
@@ -25,7 +25,7 @@ pub(super) struct Resets {
 impl Resets {
     /// Records that the peer has led for this long so far.
     pub(super) fn note_leadership(&mut self, time: Duration) {
-        if time > ATTEMPT_MAX {
+        if time > ATTEMPT_TIME_MAX {
             *self = Self::default();
         } else {
             self.led_seconds = (time.as_micros() / 1_000_000) as u16;

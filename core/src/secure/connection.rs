@@ -233,7 +233,7 @@ impl Connection {
     }
 }
 
-/// A token bucket: it allows [`Self::BURST`] handshakes at once, and one more every [`Self::INTERVAL`].
+/// A token bucket: it allows [`Self::BURST_HANDSHAKES`] handshakes at once, and one more every [`Self::INTERVAL`].
 #[derive(Clone, Copy, Debug)]
 pub(super) struct RateLimit {
     /// When the bucket is full again.
@@ -241,7 +241,7 @@ pub(super) struct RateLimit {
 }
 
 impl RateLimit {
-    const BURST: u32 = 16;
+    const BURST_HANDSHAKES: u32 = 16;
     const INTERVAL: Duration = Duration::from_millis(10);
 
     pub(super) const fn new(now: Instant) -> Self {
@@ -250,7 +250,7 @@ impl RateLimit {
 
     pub(super) fn allow(&mut self, now: Instant) -> bool {
         let full_at = self.full_at.max(now) + Self::INTERVAL;
-        let is_allowed = full_at - now <= Self::INTERVAL * Self::BURST;
+        let is_allowed = full_at - now <= Self::INTERVAL * Self::BURST_HANDSHAKES;
         if is_allowed {
             self.full_at = full_at;
         }

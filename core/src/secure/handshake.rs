@@ -20,7 +20,7 @@ use crate::{
 
 /// The longest interval between two requests to a peer that does not answer, as a multiple of the longest election
 /// timeout. A peer that comes back sends a request itself.
-const REQUEST_INTERVAL_MAX: u32 = 4;
+const REQUEST_INTERVAL_TIMEOUTS_MAX: u32 = 4;
 
 /// What follows from a handshake reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -192,7 +192,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
         if self.retirement.is_some() {
             return None;
         }
-        let interval_max = local.settings.timing.election_timeout_max * REQUEST_INTERVAL_MAX;
+        let interval_max = local.settings.timing.election_timeout_max * REQUEST_INTERVAL_TIMEOUTS_MAX;
         for ((index, connection), peer) in self.connections.iter_mut().enumerate().zip(&local.state.peers) {
             let Some(next) = connection.next_handshake(now, interval_max) else { continue };
             let counter = connection.next_counter()?;

@@ -14,7 +14,7 @@ use crate::{
 
 /// How many datagrams a stranger may have sent between its request and its reply. After more, the request may be a
 /// recording from when it led. A leader sends one at every heartbeat interval of the round trip.
-const REQUEST_AGE_MAX: u32 = 16;
+const REQUEST_AGE_DATAGRAMS_MAX: u32 = 16;
 
 /// An authentic datagram of a node that is not a peer, but may be a member that this node does not know yet.
 #[derive(Clone, Copy, Debug)]
@@ -163,7 +163,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
     pub(super) fn has_just_led(&self, id: NodeId, incarnation: &Incarnation, counter: u32) -> bool {
         self.visitor.as_ref().is_some_and(|visitor| {
             let is_sender = visitor.id == id && visitor.incarnation == *incarnation;
-            let is_recent = counter.wrapping_sub(visitor.request) <= REQUEST_AGE_MAX;
+            let is_recent = counter.wrapping_sub(visitor.request) <= REQUEST_AGE_DATAGRAMS_MAX;
             is_sender && is_recent && visitor.purpose == Purpose::Reply { leads: true }
         })
     }

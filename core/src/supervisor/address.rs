@@ -2,6 +2,16 @@
 //!
 //! Another source address proves nothing by itself: address translation causes that too. So the member must also fail
 //! to answer this leader, or there must be no leader.
+//!
+//! With [`crate::Timing::ETHERNET`]:
+//!
+//! 1. A peer that sends from another address than the configured one becomes the *suspect*. There is one at a time.
+//! 2. It is cleared if it sends from the right address, has answered this leader within 2 s, or is silent for 40 s. A
+//!    follower that has a leader suspects nobody.
+//! 3. The alarm is raised when its datagrams from elsewhere span 8 s.
+//!
+//! For example, node 2 gets a new address, and sends from there at 0, 1, 3 and 9 s. The leader's datagrams still go to
+//! the old address, so node 2 answers none. The alarm is raised at 9 s.
 
 use super::silence::SILENCE_TIMEOUTS;
 use crate::{Duration, Instant, Node, NodeId};

@@ -1,8 +1,13 @@
 //! Moves the leadership away from a node that cannot work.
 //!
-//! The leader hands over if it knows a successor. If it knows none, another voter may still be able to work: one that
-//! is cut off from the leader but reaches the witness, or one that defers to the leader. Then the leader steps down,
-//! and lets the others campaign first.
+//! With [`crate::Timing::ETHERNET`], such a leader does this:
+//!
+//! 1. It hands over to the member with the next id that can take over. Node 2 of three tries node 3, and then node 1.
+//! 2. If none can, another voter may still be able to work: one that is cut off from the leader but reaches the
+//!    witness, or one that defers to the leader. So the leader steps down if a voter has not answered for 1 s, or has a
+//!    higher priority. It does so only after it has led for 1 s, and only once per failure or per 128 s.
+//! 3. If a voter has a higher priority, the node then stays paused for 2 s, so that this voter campaigns first.
+//! 4. Until the next leader is elected, the node is reluctant: it leads only if no other can.
 
 use super::work::WorkHistory;
 use crate::{Command, CommandError, Instant, MemberKind, Node, NodeId, Role};

@@ -6,7 +6,18 @@
 //!
 //! Three modules watch a result, whatever its cause: [`interruptions`], [`wear`] and [`presence`].
 //!
-//! Time is counted in *ticks*, of which the grace time has [`GRACE`]. With [`crate::Timing::ETHERNET`], a tick is 2 s.
+//! These modules count time in four units:
+//!
+//! | unit | what it is | with [`crate::Timing::ETHERNET`] |
+//! |---|---|---|
+//! | *grace time* | the silence after which a member gets [`Alarm::MemberSilent`] | 40 s |
+//! | *tick* | a twentieth of the grace time; the alarms are updated once in each | 2 s |
+//! | *turn* | a tick and a sixteenth; in each, a follower probes the next member | 2.125 s |
+//! | *beat* | a heartbeat interval | 0.25 s |
+//!
+//! For example, node 1 leads, and the link between nodes 2 and 3 breaks. Node 2 probes node 3 in vain for 20 turns,
+//! about 43 s. It then raises [`Alarm::Unreachable`], and reports that to node 1 every 6 s. Node 1 raises the same
+//! alarm.
 
 mod interruptions;
 mod member;
@@ -32,20 +43,20 @@ use super::silence::Silence;
 use crate::{Alarm, Duration, Instant, MemberKind, Node, NodeId, Receipt, Role, config::Settings};
 
 /// The ticks of the grace time, after which a member is [silent](Alarm::MemberSilent).
-const GRACE: u16 = 20;
+const GRACE_TICKS: u16 = 20;
 
 /// The ticks for which an alarm about a result outlasts its cause, so that a person sees it.
-const ALARM_TICKS: u16 = 15 * GRACE;
+const ALARM_TICKS: u16 = 15 * GRACE_TICKS;
 
 /// The most links that a follower probes in every heartbeat interval: all that it has among five members.
 const DOUBTED_LINKS_MAX: usize = 3;
 
-/// The members take turns to be probed, and a turn is longer than a tick by one of this many parts. In step with the
-/// ticks, all probes could miss a link that fails for one second in every five.
-const TURN_EXTRA_PARTS: u64 = 16;
+/// A turn is longer than a tick by the tick divided by this. In step with the ticks, all probes could miss a link that
+/// fails for one second in every five.
+const TURN_EXTRA_DIVISOR: u64 = 16;
 
 /// The ticks between two repetitions of a report. Several fit into the grace time, so that some may be lost.
-const REPORT_INTERVAL: usize = 3;
+const REPORT_INTERVAL_TICKS: usize = 3;
 
 #[derive(Debug)]
 pub(crate) struct Redundancy<const P: usize> {
@@ -67,11 +78,11 @@ pub(crate) struct Redundancy<const P: usize> {
 
 impl<const P: usize> Redundancy<P> {
     pub(super) fn new(settings: &Settings, grace: Duration) -> Self {
-        let tick_micros = grace.as_micros() / u64::from(GRACE);
+        let tick_micros = grace.as_micros() / u64::from(GRACE_TICKS);
         Self {
             tick: Metronome::new(Duration::from_micros(tick_micros)),
             beat: Metronome::new(settings.timing.heartbeat_interval),
-            turn: Metronome::new(Duration::from_micros(tick_micros + tick_micros / TURN_EXTRA_PARTS)),
+            turn: Metronome::new(Duration::from_micros(tick_micros + tick_micros / TURN_EXTRA_DIVISOR)),
             updated_at: Instant::MIN,
             ticks: 0,
             turns: settings.id.0.into(),
@@ -232,11 +243,11 @@ impl<const P: usize> Redundancy<P> {
         } else {
             let wearing = self.wear.is_too_fast(now).then_some(Finding::Wearing(node.id()));
             let report = Report::new(self.first_finding().or(wearing), node.document());
-            report.with_own_faults(self.saves.are_failing(), self.unfit_for > GRACE)
+            report.with_own_faults(self.saves.are_failing(), self.unfit_for > GRACE_TICKS)
         };
 
         let is_news = core::mem::replace(&mut node.connections.report, report.0) != report.0;
-        let is_repeated = report != Report::NONE && self.ticks.is_multiple_of(REPORT_INTERVAL);
+        let is_repeated = report != Report::NONE && self.ticks.is_multiple_of(REPORT_INTERVAL_TICKS);
         if !is_news && !is_repeated {
             return;
         }

@@ -5,15 +5,21 @@
 //! | *backoff* | 1 to 64 election timeouts | does not start the work, and leads only if no other can |
 //! | *deferral* | 2 to 32 times as long as the work took to fail | does not take the work from a leader of lower priority |
 //!
-//! A reset erases both. The wait after a reset is kept by the healthy leader: see the election's module `resets`.
+//! Both double with each failure. With a longest election timeout of 2 s, the backoff is 2, 4, 8 and at last 128 s. It
+//! starts over if the work has not failed for 128 s after a backoff.
+//!
+//! Work that always fails after 35 s is deferred for 70, 140, 280, 560 and at last 1,120 s, so it is tried every
+//! 19 minutes. Work that has run for more than 30 minutes is not deferred. A deferral ends early when the leadership
+//! has moved as often as there are voters, because then no other voter is healthy either.
+//!
+//! A reset erases both waits. The healthy leader keeps the wait after a reset: see the election's module `resets`.
 
-use crate::{Duration, Instant, NodeId, WorkFailure, alarm::ALARM_TIME, election::ATTEMPT_MAX};
+use crate::{Duration, Instant, NodeId, WorkFailure, alarm::ALARM_TIME, election::ATTEMPT_TIME_MAX};
 
 /// The longest backoff, in election timeouts. Each retry may cost an election, and so wears the flash of boards.
 const BACKOFF_TIMEOUTS_MAX: u32 = 64;
 
-/// The longest deferral, as a multiple of the failed attempt. Work that always fails after 35 s is then tried every
-/// 19 minutes.
+/// The longest deferral, as a multiple of the time that the work took to fail.
 const DEFERRAL_FACTOR_MAX: u32 = 32;
 
 #[derive(Debug)]
@@ -116,12 +122,12 @@ impl WorkHistory {
         // A follower that drops its call has wasted no time.
         let Some(leading_since) = self.leading_since else { return };
         let attempt = now - leading_since.max(self.retry_at);
-        if now - self.defers_until > ATTEMPT_MAX {
+        if now - self.defers_until > ATTEMPT_TIME_MAX {
             // The earlier failures are long ago.
             self.deferral_factor = 1;
         }
 
-        if attempt <= ATTEMPT_MAX {
+        if attempt <= ATTEMPT_TIME_MAX {
             self.deferral_factor = (self.deferral_factor * 2).min(DEFERRAL_FACTOR_MAX);
             // A second call may fail just after the first, which has then begun a backoff.
             self.defers_until = self.defers_until.max(now + attempt * self.deferral_factor);

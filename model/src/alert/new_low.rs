@@ -8,7 +8,7 @@ use crate::{change::Change, item::Money};
 /// A price that returns to a low is reported again only if it has been 1 % and two cents higher in between. So 19.99,
 /// 20.00, 19.99 is one fall.
 const RECOVERY_PERCENT: i64 = 1;
-const RECOVERY_MIN: i64 = 20_000;
+const RECOVERY_MIN_MICROS: i64 = 20_000;
 
 /// Returns whether a price is below the target, and lower than all prices since the last one at or above the target.
 /// For a target of 100, the prices 110, 95, 97, 90 meet it at 95 and at 90.
@@ -18,7 +18,7 @@ pub(super) fn meets_target(price: i64, target: i64, earlier: &[i64]) -> bool {
 
 /// Returns whether a price has fallen, and does not only return to a recent low. See [`RECOVERY_PERCENT`].
 pub(super) fn is_new_fall(price: i64, earlier: &[i64]) -> bool {
-    let recovery = (price / 100 * RECOVERY_PERCENT).max(RECOVERY_MIN);
+    let recovery = (price / 100 * RECOVERY_PERCENT).max(RECOVERY_MIN_MICROS);
     !earlier.is_empty() && is_lowest_since(price, price.saturating_add(recovery), earlier)
 }
 

@@ -5,7 +5,7 @@ use std::{
     fmt,
 };
 
-use super::{KeylessRows, LastList, ListEffect, judgement::EVIDENCE_MAX, price_moves::PriceMoves};
+use super::{KeylessRows, LastList, ListEffect, judgement::EVIDENCE_ROWS_MAX, price_moves::PriceMoves};
 use crate::{item::Money, text::fold};
 
 /// Longest name or number that is compared, in characters.
@@ -155,7 +155,7 @@ impl fmt::Display for SampledRow {
 impl Cases {
     pub(super) fn add(&mut self, describe: impl FnOnce() -> String) {
         self.count += 1;
-        self.examples.extend((self.examples.len() < EVIDENCE_MAX).then(describe));
+        self.examples.extend((self.examples.len() < EVIDENCE_ROWS_MAX).then(describe));
     }
 }
 

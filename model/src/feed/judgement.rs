@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 use super::{ColumnRole, ItemComparison, LastList, ListReading, ListState, PriceList, price_moves::PriceMoves};
 
 /// Most rows that are shown for one difference.
-pub(super) const EVIDENCE_MAX: usize = 3;
+pub(super) const EVIDENCE_ROWS_MAX: usize = 3;
 
 /// Most grave differences that a judgement names, and most slight ones. Each of 100 sheets may have the same
 /// difference.

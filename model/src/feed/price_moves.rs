@@ -1,6 +1,10 @@
 //! Counts how the prices of a list compare with the stored ones.
+//!
+//! A price *jumps* if it is multiplied or divided by at least 4, vanishes, or changes its currency. €40 → €10 jumps,
+//! and €40 → €11 does not. *Most* prices jump if more than half of the compared ones do, and at least two: 6 of 10 are
+//! enough, but neither 5 of 10 nor 1 of 1.
 
-use super::{SampledRow, judgement::EVIDENCE_MAX};
+use super::{SampledRow, judgement::EVIDENCE_ROWS_MAX};
 use crate::item::Money;
 
 /// A price that is multiplied or divided by this much has jumped. A clearance sale stays below it.
@@ -37,10 +41,10 @@ impl PriceMoves {
         }
 
         let describe = || format!("{row}, was {stored}");
-        self.changes.extend((self.changes.len() < EVIDENCE_MAX).then(describe));
+        self.changes.extend((self.changes.len() < EVIDENCE_ROWS_MAX).then(describe));
         if is_jump(stored, listed) {
             self.jumped += 1;
-            self.jumps.extend((self.jumps.len() < EVIDENCE_MAX).then(describe));
+            self.jumps.extend((self.jumps.len() < EVIDENCE_ROWS_MAX).then(describe));
         }
     }
 

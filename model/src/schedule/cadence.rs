@@ -2,14 +2,23 @@
 //!
 //! All rounds of a shop count from one time, its first round. So products with the same interval are due together, whenever
 //! they were added or checked, and a daily check falls on an hourly one.
+//!
+//! After a failure, a *retry* comes before the next round:
+//!
+//! 1. The first retry waits for a twelfth of the interval, but between 5 s and 15 minutes. A refusal skips this one.
+//! 2. Each further retry waits four times as long.
+//! 3. There is no retry once its wait would exceed half the interval.
+//!
+//! So an hourly product is retried after about 5 and 20 minutes, and a daily one after about 15 minutes, 1 hour and
+//! 4 hours. These are means: a retry moves to the nearest multiple of its wait, counted from the first round.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::run::product::ProblemCause;
 
-/// The first retry comes after this part of the interval, within the two limits: after 5 minutes for an hourly product.
-const FIRST_RETRY_PARTS: i64 = 12;
+/// The interval divided by this is the wait for the first retry, within the two limits.
+const FIRST_RETRY_DIVISOR: i64 = 12;
 const FIRST_RETRY_MIN_MS: i64 = 5_000;
 const FIRST_RETRY_MAX_MS: i64 = 15 * 60_000;
 
@@ -81,7 +90,7 @@ impl CheckEnd {
         // More requests may prolong a refusal, so it skips the first retry.
         let skipped = u32::from(self.failure? == ProblemCause::Blocked);
         let factor = BACKOFF_FACTOR.checked_pow(self.earlier_failures.checked_add(skipped)?)?;
-        let first_ms = (self.every_ms / FIRST_RETRY_PARTS).clamp(FIRST_RETRY_MIN_MS, FIRST_RETRY_MAX_MS);
+        let first_ms = (self.every_ms / FIRST_RETRY_DIVISOR).clamp(FIRST_RETRY_MIN_MS, FIRST_RETRY_MAX_MS);
         first_ms.checked_mul(factor).filter(|ms| *ms <= self.every_ms / 2)
     }
 }

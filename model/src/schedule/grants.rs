@@ -1,4 +1,13 @@
 //! Chooses the due runs that a polling scraper gets.
+//!
+//! The runs that have been due longest come first. A run is left for a later poll if its host is busy or must rest, or
+//! if another scraper comes first:
+//!
+//! - The site's last scraper, its *holder*, has not polled since the run became due. It has the site's pages in its
+//!   cache.
+//! - Another scraper has a free slot and at least four runs fewer, and the run is less than 2 s late.
+//!
+//! For example, scraper A has 6 runs, and B has 2. A new site's run waits for B's poll, but after 2 s it goes to A too.
 
 use std::collections::HashSet;
 
@@ -6,7 +15,7 @@ use super::{Schedule, ScheduledSite, Scraper};
 use crate::work::{Grant, Orders, Poll, Running};
 
 /// A run waits for another scraper that has a free slot and at least this many runs fewer.
-const IMBALANCE: usize = 4;
+const IMBALANCE_RUNS_MIN: usize = 4;
 
 /// A run stops waiting for such a scraper when it is this late.
 const BALANCE_WAIT_MS: i64 = 2_000;
@@ -75,7 +84,7 @@ impl Schedule {
             // The holder gets one poll to take the run. It has the site's pages in its cache, and it may have begun the run
             // without a leader.
             let is_awaited_holder = holder == Some(id) && other.polled_at_ms < Some(due_at_ms);
-            let is_less_busy = other.slots > 0 && other.running.len() + IMBALANCE <= run_count;
+            let is_less_busy = other.slots > 0 && other.running.len() + IMBALANCE_RUNS_MIN <= run_count;
             is_awaited_holder || (is_less_busy && now_ms - due_at_ms < BALANCE_WAIT_MS)
         };
 

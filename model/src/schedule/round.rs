@@ -3,14 +3,20 @@
 //! Alerts and questions wait for the end of the round, so that a sale is one message. Unchanged results wait too, so that
 //! they share a commit.
 //!
-//! A round is not stored. It goes on while a product of the shop has a check that is running or about to start.
+//! A round is not stored. It goes on while a product of the shop has a check that is running, or is due within 5 s.
+//! Each product is awaited only once. The wait also ends after 30 minutes, or if the round stands still for more than
+//! 3 minutes.
+//!
+//! For example, a shop has 60 products, which are checked one a second from 8:00:00. The alert about the third one
+//! waits until the last result has arrived, at about 8:01:00. If the shop sends `Retry-After: 3600` halfway, the wait
+//! ends at once.
 
 use std::collections::{BTreeSet, HashSet};
 
 use super::{Schedule, SiteSchedule};
 
 /// A check that is due within this time belongs to the present round.
-const GAP_MS: i64 = 5_000;
+const DUE_WITHIN_MS: i64 = 5_000;
 
 /// Longest wait for a round. At a public host's pace, that is enough for 1,800 products.
 const WAIT_MAX_MS: i64 = 30 * 60_000;
@@ -70,7 +76,7 @@ impl Schedule {
         let hosts: HashSet<_> = ended.iter().copied().flat_map(hosts_of).collect();
 
         // The other members are the sites of these hosts that are due now or in a moment.
-        let due = self.by_due_time.iter().take_while(|(due_at_ms, _)| *due_at_ms <= now_ms + GAP_MS);
+        let due = self.by_due_time.iter().take_while(|(due_at_ms, _)| *due_at_ms <= now_ms + DUE_WITHIN_MS);
         let neighbours = due.map(|(_, site)| site).filter(|site| hosts_of(site).any(|host| hosts.contains(host)));
 
         let member = |site: &String| {
@@ -111,7 +117,7 @@ impl RoundMember<'_> {
         }
 
         let is_asked_for = self.schedule.served_at_ms != Some(self.wanted_at_ms);
-        let is_due = self.schedule.due_at_ms.is_some_and(|at_ms| at_ms <= now_ms + GAP_MS);
+        let is_due = self.schedule.due_at_ms.is_some_and(|at_ms| at_ms <= now_ms + DUE_WITHIN_MS);
         is_asked_for || is_due
     }
 }

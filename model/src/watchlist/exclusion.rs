@@ -1,6 +1,11 @@
 //! The prices of a history that do not count: those that are ignored or misread, and passing doubted ones.
 //!
 //! Such a price stays among the steps. It is neither the lowest nor the usual price, and no alert for people compares with it.
+//!
+//! - A price is *ignored* if the user has chosen that, and *misread* if a correction has replaced it.
+//! - A *doubted* price is one that the check was not sure of. It is *passing* if the next trusted price differs from
+//!   it, and comes within 15 days. If €400 is followed by a doubted €40, and by €400 a day later, the €40 does not
+//!   count.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -9,10 +14,10 @@ use super::step::PriceStep;
 use crate::item::Money;
 
 /// A doubted price is passing if a trusted one replaces it within this time. That covers two weekly checks.
-const PASSING_MS: i64 = 15 * 24 * 3_600_000;
+const PASSING_WITHIN_MS: i64 = 15 * 24 * 3_600_000;
 
 /// Two prices of one product are usually less than this factor apart.
-const ALIKE: f64 = 2.0;
+const ALIKE_RATIO_MAX: f64 = 2.0;
 
 /// A price that does not count. The user can take that back.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -34,7 +39,10 @@ impl IgnoredPrice {
     pub(super) fn is_cleared_by(&self, wrong: &Money, right: &Money) -> bool {
         let Some(to_right) = ratio(&self.price, right) else { return false };
         let is_nearer = |other: Option<f64>| other.is_none_or(|other| to_right < other);
-        self.is_misread && to_right < ALIKE && is_nearer(ratio(&self.price, wrong)) && is_nearer(ratio(wrong, right))
+        self.is_misread
+            && to_right < ALIKE_RATIO_MAX
+            && is_nearer(ratio(&self.price, wrong))
+            && is_nearer(ratio(wrong, right))
     }
 }
 
@@ -51,7 +59,7 @@ pub(super) fn counted<'a>(
     let mut next_trusted = next.filter(|next| is_trusted(next));
     for (place, step) in steps.iter().enumerate().rev().filter(|(_, step)| !is_ignored(step)) {
         let is_replaced_by = |later: &PriceStep| {
-            !later.has_price(step.price.as_ref()) && later.at_ms.saturating_sub(step.at_ms) <= PASSING_MS
+            !later.has_price(step.price.as_ref()) && later.at_ms.saturating_sub(step.at_ms) <= PASSING_WITHIN_MS
         };
         let is_passing = step.is_doubted && next_trusted.is_some_and(is_replaced_by);
         if !is_passing {

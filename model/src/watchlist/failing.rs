@@ -3,6 +3,10 @@
 //! One failure is often a slip, so it has no effect until a later check confirms it. A confirmed failure causes the notice
 //! about an outage. If the product has had an offer, a page that is confirmed to be missing makes the product gone
 //! instead, which raises an alert.
+//!
+//! A check *confirms* the failure if it fails too, and starts at least three quarters of an interval after the first,
+//! or 18 hours if that is shorter. So does a failed check that a user has asked for. For example, an hourly product
+//! fails at 8:00. Its retries at 8:05 and 8:20 confirm nothing, but the check at 9:00 does.
 
 use serde::{Deserialize, Serialize};
 

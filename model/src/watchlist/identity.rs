@@ -1,4 +1,17 @@
 //! Decides whether a page still shows the product that it has shown before.
+//!
+//! The earlier and the present [`Identity`] are compared by these steps. The first that applies decides.
+//!
+//! 1. They share a GTIN: the same product.
+//! 2. Both have GTINs, but other ones: the same product only if they share a SKU and a title.
+//! 3. Page and title are unchanged, and one of the prices has stayed or the lowest has moved by at most 30 %: the same
+//!    product, because shops renumber their articles.
+//! 4. Both have SKUs: the same product if they share one.
+//! 5. Both have part numbers of the manufacturer, and share none: another product.
+//! 6. The module `titles` says whether the title is only reworded.
+//!
+//! For example, a page without a GTIN keeps the title "Kettle", and its SKU changes from 17 to 18. At €40 → €44 it is
+//! the same product (step 3). At €40 → €90 it is another (step 4).
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,8 @@
 //! Decides when a check fetches the picture of a tracked product.
+//!
+//! A picture is fetched when its URL is new; a different query does not count. After each of the first five failures,
+//! the next attempt waits for 20 hours, and after later ones for 7 days. So a daily check tries a broken picture on six
+//! days in a row, and then about once a week.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,11 @@
 //! The lowest, the usual and the highest price of the last 90 days, as far as they were seen.
+//!
+//! A price is *seen* while the product can be bought for it, and checks succeed. A good check vouches for two
+//! intervals, and for at least a day. The rest of the time until the next good check is a *gap*, and does not count.
+//!
+//! The *usual* price is the median over the seen time: after 50 days at €100 and 10 days at €80, it is €100. Until
+//! prices were seen for 14 days, it is the first price instead. So a product that is added at €300 on the day before a
+//! sale of a week is a deal for the whole sale, and one whose price is raised before a sale is none.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -9,8 +16,7 @@ use crate::item::Money;
 /// The period from which the usual price is computed.
 const RECENT_MS: i64 = 90 * DAY_MS;
 
-/// The first price stays the usual one until prices were seen for this long. A product that is added at €300 on the day
-/// before a sale of a week is a deal for the whole sale, and one that is raised before a sale is none.
+/// The first price stays the usual one until prices were seen for this long.
 const YOUNG_MS: i64 = 14 * DAY_MS;
 
 const DAY_MS: i64 = 24 * 3_600_000;

@@ -1,4 +1,11 @@
 //! Finds a chosen variant after its shop has renumbered it. The id of a variant changes with its SKU.
+//!
+//! Among several variants, the successor is the only one with the same GTIN, or else the only one with the same title,
+//! if its price has moved by at most 30 %. If all variants are new, the only one with the same title and the very same
+//! price counts too. A variant with another GTIN never does.
+//!
+//! For example, "Shirt, M" at €20 had the id 17. The page now has "Shirt, M" at €22 with the id 31, and "Shirt, L" with
+//! the id 32. The product follows id 31.
 
 use super::{
     offer::named_in,

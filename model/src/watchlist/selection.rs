@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// A price is near its target up to this much above it, in hundredths of a percent.
-const NEAR_MAX: i64 = 1000;
+const NEAR_TARGET_BASIS_POINTS: i64 = 1000;
 
 /// A part of the watchlist.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
@@ -95,7 +95,7 @@ impl Show {
         match self {
             Self::All => true,
             Self::Deals => product.verdict.as_ref().is_some_and(Verdict::is_deal),
-            Self::Near => product.above_target().is_some_and(|share| (1..=NEAR_MAX).contains(&share)),
+            Self::Near => product.above_target().is_some_and(|share| (1..=NEAR_TARGET_BASIS_POINTS).contains(&share)),
             Self::Problems => product.problem.is_some(),
         }
     }
@@ -130,7 +130,7 @@ pub fn sort(products: &mut [impl Borrow<ProductView>]) {
         let product: &ProductView = product.borrow();
         let rank = match (&product.verdict, product.above_target()) {
             (Some(verdict), _) if verdict.is_deal() => Rank::Deal(verdict.rank()),
-            (_, Some(share @ ..=NEAR_MAX)) => Rank::NearTarget(share),
+            (_, Some(share @ ..=NEAR_TARGET_BASIS_POINTS)) => Rank::NearTarget(share),
             _ if product.problem.is_some() => Rank::Problem,
             _ if product.health == Health::Paused => Rank::Paused,
             _ => Rank::Other,

@@ -24,7 +24,7 @@ const RESEMBLING_WORDS_PERCENT: usize = 50;
 
 /// A new SKU, or a title with more or fewer words, is another product's if the price moves by more than this, in
 /// hundredths of a percent.
-const PRICE_JUMP: i64 = 3000;
+const PRICE_JUMP_BASIS_POINTS: i64 = 3000;
 
 /// Campaigns that have one name in many countries. No list has all, so an unknown one is a question to the user.
 const CAMPAIGNS: [&str; 8] = [
@@ -65,7 +65,7 @@ const FIRST_IDEOGRAPH: char = '\u{2e80}';
 
 /// Returns whether a change of the price, in hundredths of a percent, hints at another product.
 pub(super) fn is_jump(price_change: Option<i64>) -> bool {
-    price_change.is_some_and(|change| change.abs() > PRICE_JUMP)
+    price_change.is_some_and(|change| change.abs() > PRICE_JUMP_BASIS_POINTS)
 }
 
 /// Returns whether two titles differ only in case, accents, a known campaign and the word "sale". "Galaxy S24+" is not

@@ -13,7 +13,7 @@
 //!
 //! A node forgets its own restarts, so each of the others keeps such a series for it.
 
-use super::{ALARM_TICKS, GRACE, raised::Raised, series::Series};
+use super::{ALARM_TICKS, GRACE_TICKS, raised::Raised, series::Series};
 use crate::{Alarm, Instant, MemberKind, Node, Role, Stall, Term, alarm::ALARM_TIME};
 
 /// The interruptions that raise the alarm, beyond one for each voter.
@@ -106,7 +106,7 @@ impl Interruptions {
         let voters = node.document().count(MemberKind::Voter) as u16;
         let keeps_happening = self.series.lasts(voters + EXTRA_INTERRUPTIONS, ALARM_TICKS);
         if is_interrupted {
-            self.elections_fail = self.leaderless_ticks > GRACE && self.series.count >= FAILED_ELECTIONS_MIN;
+            self.elections_fail = self.leaderless_ticks > GRACE_TICKS && self.series.count >= FAILED_ELECTIONS_MIN;
         }
         if let Some(stall) = self.slow_turn.take().filter(|_| is_interrupted && keeps_happening) {
             self.note_stall(now, stall);

@@ -1,7 +1,20 @@
-//! What the checks know about one other member.
+//! What the checks know about one other member: whether its link works, and whether it keeps restarting.
+//!
+//! The times are those of [`crate::Timing::ETHERNET`]. The parent module defines ticks, turns and beats.
+//!
+//! A follower probes the member when its turn has come. If no answer arrives:
+//!
+//! 1. After 2 beats (0.5 s), the link is *in doubt*. For the next 600 s it gets a probe in every beat, from which the
+//!    module `presence` learns whether it could keep a lease. These probes pause once 4 s have passed without an
+//!    answer.
+//! 2. The probe is also repeated in every second turn. After 20 turns (43 s) without any answer, the member is
+//!    *unreachable*. So ten probes must fail, and a network that loses a tenth of its datagrams raises no alarm.
+//!
+//! Five restarts that are at most 1,800 s apart are a *loop*. A member that restarts every 60 s gets the alarm at its
+//! fifth restart, and keeps it until 180 s after its last.
 
 use super::{
-    ALARM_TICKS, GRACE,
+    ALARM_TICKS, GRACE_TICKS,
     presence::{ClockCheck, OUTAGE_TIMEOUTS_MAX, Presence},
     report::Report,
     series::Series,
@@ -12,11 +25,10 @@ use crate::{Boot, Duration, Instant, KnownPeer, NodeId, Timing, election::Answer
 const LOOP_RESTARTS_MIN: u16 = 5;
 
 /// The heartbeat intervals after which a probe without an answer puts the link in doubt.
-const LATE_BEATS: u16 = 2;
+const DOUBT_AFTER_BEATS: u16 = 2;
 
-/// The turns between two probes of a member that owes an answer. Ten must fail for an alarm, so that a network that
-/// loses a tenth of its datagrams raises none.
-const RETRY_INTERVAL: u16 = 2;
+/// The turns between two probes of a member that owes an answer.
+const RETRY_INTERVAL_TURNS: u16 = 2;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Checked {
@@ -92,7 +104,7 @@ impl Checked {
         }
 
         self.report_age = self.report_age.saturating_add(1);
-        if has_restarted || self.report_age > GRACE {
+        if has_restarted || self.report_age > GRACE_TICKS {
             self.report = Report::NONE;
         }
     }
@@ -121,7 +133,7 @@ impl Checked {
         if self.unanswered_for == 0 && health.doubt_ticks == 0 {
             return false;
         }
-        if self.unanswered_beats == LATE_BEATS {
+        if self.unanswered_beats == DOUBT_AFTER_BEATS {
             health.doubt_ticks = ALARM_TICKS;
         }
 
@@ -138,7 +150,7 @@ impl Checked {
 
     /// Returns whether the member gets a probe in this turn, and counts the turns without an answer.
     pub(super) const fn is_probe_due(&mut self, is_its_turn: bool, has_leader: bool) -> bool {
-        if self.unanswered_for > GRACE {
+        if self.unanswered_for > GRACE_TICKS {
             return is_its_turn;
         }
         // Without a leader, the election itself shows who is silent.
@@ -146,7 +158,7 @@ impl Checked {
             return false;
         }
 
-        let is_due = self.unanswered_for.is_multiple_of(RETRY_INTERVAL);
+        let is_due = self.unanswered_for.is_multiple_of(RETRY_INTERVAL_TURNS);
         self.unanswered_for += 1;
         is_due
     }
@@ -157,10 +169,10 @@ impl Checked {
     }
 
     pub(super) const fn is_unreachable(&self) -> bool {
-        self.unanswered_for > GRACE || self.health.in_probes.is_too_low()
+        self.unanswered_for > GRACE_TICKS || self.health.in_probes.is_too_low()
     }
 
     pub(super) fn keeps_restarting(&self) -> bool {
-        self.restarts.lasts(LOOP_RESTARTS_MIN, GRACE)
+        self.restarts.lasts(LOOP_RESTARTS_MIN, GRACE_TICKS)
     }
 }

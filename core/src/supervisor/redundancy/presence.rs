@@ -12,7 +12,7 @@
 //! A member whose clock stands answers well, but never campaigns. So the leader compares the timestamps of its answers
 //! with the own clock, every 20 s. They may differ by the allowed drift, and by 2 s.
 
-use super::{ALARM_TICKS, GRACE};
+use super::{ALARM_TICKS, GRACE_TICKS};
 use crate::{Duration, Instant, Timing, election::Answer};
 
 /// Absence is counted in parts of a tick, and each tick forgives one part.
@@ -25,7 +25,7 @@ const ABSENT_PARTS_MAX: u32 = PARTS_PER_TICK * 7 / 2;
 pub(super) const OUTAGE_TIMEOUTS_MAX: u32 = 2;
 
 /// The ticks between two comparisons of the clocks.
-const CLOCK_TICKS: u16 = GRACE / 2;
+const CLOCK_CHECK_TICKS: u16 = GRACE_TICKS / 2;
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Presence {
@@ -88,7 +88,7 @@ impl ClockCheck {
         if self.ticks_left == 0 {
             self.own = answer.heartbeat_sent;
             self.theirs = answer.timestamp;
-            self.ticks_left = CLOCK_TICKS;
+            self.ticks_left = CLOCK_CHECK_TICKS;
         }
     }
 

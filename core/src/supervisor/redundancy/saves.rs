@@ -5,10 +5,10 @@
 //! be slow, so the alarm waits for more than 20 ticks. With ticks of 2 s, a full disk is reported after about 12 s, and
 //! a write that hangs after about 42 s.
 
-use super::GRACE;
+use super::GRACE_TICKS;
 
 /// The ticks for which a failed save may be retried without an alarm.
-const RETRY_TICKS_MAX: u16 = GRACE / 4;
+const RETRY_TICKS_MAX: u16 = GRACE_TICKS / 4;
 
 #[derive(Debug, Default)]
 pub(super) struct Saves {
@@ -31,6 +31,6 @@ impl Saves {
     }
 
     pub(super) const fn are_failing(&self) -> bool {
-        self.stuck_ticks > if self.has_failed { RETRY_TICKS_MAX } else { GRACE }
+        self.stuck_ticks > if self.has_failed { RETRY_TICKS_MAX } else { GRACE_TICKS }
     }
 }

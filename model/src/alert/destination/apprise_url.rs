@@ -19,8 +19,8 @@ const LOOKS: &str = "actions album avatar avatar_url blocks content emojis field
 const SENDING: &str = "batch cto detect hsreq method optional redirect retry rto store v version wait";
 
 /// Seconds between the repetitions of an emergency in Pushover, and until they end, as Apprise has them.
-const EMERGENCY_INTERVAL: u32 = 900;
-const EMERGENCY_EXPIRY: u32 = 3600;
+const EMERGENCY_INTERVAL_S: u32 = 900;
+const EMERGENCY_EXPIRY_S: u32 = 3600;
 
 /// The names of priorities, and their numbers.
 type Priorities = &'static [(&'static str, i64)];
@@ -355,8 +355,8 @@ fn pushover(parts: &mut Parts) -> Option<Vec<Destination>> {
     let devices = parts.targets();
     let priority = parts.priority(OF_PUSHOVER)?;
     let mut seconds = |name, usual| parts.option(&[name]).map_or(Some(usual), |text| text.parse::<u32>().ok());
-    let interval = Some(seconds("interval", EMERGENCY_INTERVAL)?).filter(|_| priority == Some(2));
-    let expiry = Some(seconds("expire", EMERGENCY_EXPIRY)?).filter(|_| priority == Some(2));
+    let interval = Some(seconds("interval", EMERGENCY_INTERVAL_S)?).filter(|_| priority == Some(2));
+    let expiry = Some(seconds("expire", EMERGENCY_EXPIRY_S)?).filter(|_| priority == Some(2));
     let user = parts.user.as_ref()?;
     let token = Some(&parts.host).filter(|token| is_token(token))?;
     let destination = parts.destination("https://api.pushover.net/1/messages.json".into(), None, &[user, token]);

@@ -1,4 +1,16 @@
 //! Tells the loss of our own connection from the outage of a shop: nearly all shops fail, and have begun to together.
+//!
+//! When a product's failure is due for a notice, the other shops are counted:
+//!
+//! 1. A shop *answers* if any of its products has had an answer since this product's first failure.
+//! 2. Otherwise it *fails* if the requests for one of its products fail. That must have begun at most two intervals
+//!    before this product's failure, or 10 minutes if that is longer. A shop that has been down since day 1 says
+//!    nothing about another that fails from day 11 on.
+//! 3. The connection is lost if at least two shops fail, and at least three for each that answers. One that answers may
+//!    be in the local network. So three failing shops of four are a lost connection, and two of three are not.
+//!
+//! For one interval after that (between 10 s and a day), failed requests are blamed on the connection without a new
+//! count.
 
 use std::collections::HashSet;
 
@@ -11,17 +23,14 @@ use crate::{
 /// Fewest shops that must fail. A single one may be down itself.
 const FAILING_SHOPS_MIN: usize = 2;
 
-/// Failing shops that outweigh one that answers, which may be in the local network. Three of four are a lost connection, and
-/// two of three are not.
-const FAILING_PER_ANSWERING: usize = 3;
+/// Fewest failing shops for each one that answers.
+const FAILING_SHOPS_PER_ANSWERING: usize = 3;
 
-/// A shop that began to fail over this many intervals before a product, and at least this long, has a problem of its own.
-/// One that has been down since day 1 says nothing about another that fails from day 11 on.
+/// How long before a product's failure another may have begun and still count: in intervals, and the least time.
 const TOGETHER_INTERVALS: i64 = 2;
 const TOGETHER_MIN_MS: i64 = 10 * 60_000;
 
-/// For an interval after the connection was down, within these limits, a failure is not blamed on its shop. So the
-/// other products of that round need no look at all shops.
+/// Bounds of the time after a lost connection in which no failure is blamed on its shop.
 const GRACE_MIN_MS: i64 = 10_000;
 const GRACE_MAX_MS: i64 = 24 * 3_600_000;
 
@@ -58,7 +67,7 @@ impl Outages {
             }
         }
 
-        let failing_min = FAILING_SHOPS_MIN.max(answering.len() * FAILING_PER_ANSWERING);
+        let failing_min = FAILING_SHOPS_MIN.max(answering.len() * FAILING_SHOPS_PER_ANSWERING);
         !answering.contains(shop) && failing.difference(&answering).count() >= failing_min
     }
 

@@ -1,4 +1,17 @@
-//! The stored record of a reported outage.
+//! The stored record of a reported outage, and the rule for its end.
+//!
+//! The *calm* is the time since a product has last entered or left the outage. An outage ends at a good check after
+//! enough calm. That of a shop also waits for the shop's other products.
+//!
+//! | outage | calm | with daily checks |
+//! |---|---|---|
+//! | a shop does not answer, or a page is wrong | none | the first good check |
+//! | the connection is lost | 2 intervals, at most 14 days | 2 days |
+//! | a shop refuses the requests | 10 intervals, at most 14 days | 10 days |
+//! | any that has returned within 30 days (a *relapse*) | 30 days | 30 days |
+//!
+//! So a shop that is down every weekend causes a start, an end, one more start, and then nothing until it has worked
+//! for a month.
 
 use std::collections::BTreeSet;
 
@@ -13,8 +26,7 @@ use crate::{
 
 const DAY_MS: i64 = 86_400_000;
 
-/// An outage that returns within this time comes and goes. It then ends only after as long a calm. So a shop that is down
-/// every weekend causes a start, an end, one more start, and then nothing until it has worked for a month.
+/// An outage that returns within this time is a relapse. A relapse also needs this much calm to end.
 const RELAPSE_WITHIN_MS: i64 = 30 * DAY_MS;
 
 /// Intervals of calm that end a refusal. A shop that refuses one request in three often lets a few rounds pass.

@@ -1,4 +1,7 @@
 //! Finds a column of currencies by its cells, if no heading or setting names one.
+//!
+//! A column is taken if it is the only one in which at least 9 of 10 filled cells name a currency, and the prices state
+//! none themselves. A column whose heading ties the currency to something other than the price does not count.
 
 use symphony_model::feed::{ColumnRole, FeedSettings};
 

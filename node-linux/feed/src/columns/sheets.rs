@@ -1,4 +1,17 @@
 //! Chooses the sheet or the separator with which a file is read, and names the sheets that are left out.
+//!
+//! A *view* is one way to read a file: a sheet of a workbook, or a text with one separator. The first 50 rows of each
+//! view are searched for known headings, and the view with the best score wins. If that gives no usable headings, the
+//! search is repeated by single words and by the cells.
+//!
+//! Of several sheets with headings and prices, these give way, in this order, as long as another is left:
+//!
+//! 1. A sheet that the feed's last list has left out.
+//! 2. A sheet whose name says that it is about freight.
+//! 3. A sheet without article numbers, and with at most 10 rows that have a price.
+//!
+//! So of "Products", "Shipping" and a sheet "Extras" with 4 such rows, "Products" is read, with a warning about the
+//! others. If several sheets are left, the list is refused until the setting `sheet` chooses.
 
 use std::ops::ControlFlow;
 

@@ -18,7 +18,7 @@ const YEARS: RangeInclusive<i32> = 1900..=9999;
 
 /// The numbers that spreadsheets give the days from 2009 to 2050, and the Julian day of their number 0.
 const SERIALS: RangeInclusive<i32> = 40_000..=55_000;
-const SERIAL_EPOCH: i32 = 2_415_019;
+const SERIAL_EPOCH_JULIAN_DAY: i32 = 2_415_019;
 
 const DAY_MS: i64 = 24 * 3600 * 1000;
 
@@ -129,7 +129,7 @@ pub(crate) fn in_column(text: &str) -> Vec<WrittenDate> {
 pub(crate) fn from_serial(text: &str) -> Option<Date> {
     let (days, time) = text.split_once(['.', ',']).unwrap_or((text, ""));
     let days = days.parse().ok().filter(|days| SERIALS.contains(days) && time.bytes().all(|it| it.is_ascii_digit()))?;
-    Date::from_julian_day(SERIAL_EPOCH + days).ok()
+    Date::from_julian_day(SERIAL_EPOCH_JULIAN_DAY + days).ok()
 }
 
 /// Returns the number of the month that a folded word names.

@@ -24,8 +24,8 @@ use super::{FaultWatch, Route};
 use crate::mails;
 
 /// Backoff between attempts to reach a receiver.
-const RETRY_MIN: Duration = Duration::from_secs(5);
-const RETRY_MAX: Duration = Duration::from_secs(120);
+const RETRY_WAIT_MIN: Duration = Duration::from_secs(5);
+const RETRY_WAIT_MAX: Duration = Duration::from_secs(120);
 /// Most notices that wait for one receiver. Another receiver has got them, so the oldest may go.
 const WAITING_MAX: usize = 20;
 
@@ -177,7 +177,12 @@ impl Delivery {
 
 impl Lane {
     fn new(receiver: Recipients) -> Self {
-        Self { receiver, waiting: VecDeque::new(), failure: None, backoff: Backoff::new(RETRY_MIN, RETRY_MAX) }
+        Self {
+            receiver,
+            waiting: VecDeque::new(),
+            failure: None,
+            backoff: Backoff::new(RETRY_WAIT_MIN, RETRY_WAIT_MAX),
+        }
     }
 
     fn is_paused(&self) -> bool {

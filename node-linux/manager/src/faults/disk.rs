@@ -2,6 +2,10 @@
 //!
 //! Neither server tells a client how much space it has. So the manager measures the disks of its own machine. Under
 //! Compose, its volume is on the same disk as those of the servers.
+//!
+//! The fault begins when the free space falls below the *limit*, and ends when it is a quarter above that. The limit is
+//! `manager.disk_free_min`. By default it is a fifth of the disk, between 400 MB and 4 GB, but at most half of the
+//! disk. So on a disk of 10 GB, the fault begins below 2 GB, and ends at 2.5 GB.
 
 use std::{
     path::{Path, PathBuf},
@@ -19,10 +23,10 @@ const MB: u64 = 1_000_000;
 /// Where the packages of the servers keep their data, often on a partition of their own.
 const SERVER_FOLDERS: [&str; 2] = ["/var/lib/rabbitmq", "/var/lib/postgresql"];
 
-/// Smallest and largest default of `manager.disk_free_min`. Between them, it is a fifth of the disk. That is at least twice
-/// the reserve at which the RabbitMQ of Compose blocks publishers (deploy/compose/rabbitmq-start.sh).
-const LIMIT_MIN: u64 = 400 * MB;
-const LIMIT_MAX: u64 = 4000 * MB;
+/// Bounds of the default limit. That is at least twice the reserve at which the RabbitMQ of Compose blocks publishers
+/// (deploy/compose/rabbitmq-start.sh).
+const DEFAULT_LIMIT_BYTES_MIN: u64 = 400 * MB;
+const DEFAULT_LIMIT_BYTES_MAX: u64 = 4000 * MB;
 
 const REMEDY: &str = "Free some space, or enlarge the disk. A disk without free inodes (`df -i`) counts as full. \
                       `docker system df` shows what Docker takes, and `[retention]` \
@@ -97,8 +101,8 @@ impl Space {
     }
 
     fn default_limit(self) -> u64 {
-        // A small tmpfs never has `LIMIT_MIN` free, even if it is empty.
-        (self.size / 5).clamp(LIMIT_MIN, LIMIT_MAX).min(self.size / 2)
+        // A small tmpfs never has `DEFAULT_LIMIT_BYTES_MIN` free, even if it is empty.
+        (self.size / 5).clamp(DEFAULT_LIMIT_BYTES_MIN, DEFAULT_LIMIT_BYTES_MAX).min(self.size / 2)
     }
 }
 

@@ -1,4 +1,11 @@
 //! Sorts the dead letters by cause, so that one mistake of a publisher is one fault.
+//!
+//! A letter's *cause* is its reason without the values: without texts in double quotes and words with a digit, and cut
+//! to 30 words. So `"a" has 300 bytes` and `"b" has 512 bytes` have the one cause `has bytes`. A hash of the cause is
+//! the id of the fault. If the reason has a [`LetterCode`], fixed words stand for that code, so rewording its message
+//! changes no id.
+//!
+//! The first 20 causes get a fault each, and all further ones share one.
 
 use sha2::{Digest as _, Sha256};
 use symphony_model::letter_code::LetterCode;

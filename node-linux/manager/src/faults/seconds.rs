@@ -1,4 +1,7 @@
 //! Finds a publisher that sends its times in seconds. Its items are stored, and the queue gives it no warning.
+//!
+//! Read as milliseconds, a time such as 1,800,000,000 lies in January 1970. The fault lasts while the database has such
+//! an item from the last 24 hours. After each search, 12 observations are skipped, which is a minute by default.
 
 use symphony_pipeline::{
     faults::{Fault, Subject},
@@ -11,7 +14,7 @@ use tokio::sync::watch;
 /// Time for which such an item counts, unless a later state replaces it.
 const LIFETIME_MS: i64 = 24 * 60 * 60 * 1000;
 /// Observations that are skipped after a search, because no index serves it.
-const PAUSE: u32 = 12;
+const OBSERVATIONS_SKIPPED: u32 = 12;
 
 const REMEDY: &str = "Let the publisher multiply `scraped_at_ms` by 1000. The problem ends when these items are sent \
                       again, or after a day.";
@@ -35,7 +38,7 @@ impl SecondsSearch {
         if self.pause > 0 {
             self.pause -= 1;
         } else if self.suspicions.borrow_and_update().has_changed() || self.site.is_some() {
-            self.pause = PAUSE;
+            self.pause = OBSERVATIONS_SKIPPED;
             if let Ok(site) = within(SOURCE_TIMEOUT, database.site_with_time_in_seconds(now_ms() - LIFETIME_MS)).await {
                 self.site = site;
             }

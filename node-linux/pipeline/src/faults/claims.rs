@@ -2,6 +2,14 @@
 //!
 //! A web node keeps the claims in memory, because the database may be the fault. All managers ask the same node while it
 //! answers.
+//!
+//! A manager *claims* a notice before it sends it, and again when the notice has left. For example, managers A and B
+//! both see that the queue is down:
+//!
+//! 1. A claims the notice first, and may send it.
+//! 2. B's claim is *pending*, so B waits. If A dies, its claim expires after the timeout of a mail plus 5 s, and B
+//!    sends.
+//! 3. A says that the notice has left. For the next 10 minutes, B is told that it is *sent*, and sends none.
 
 use std::{
     collections::HashMap,
@@ -15,9 +23,9 @@ use tokio::time::Instant;
 use super::{Fault, MailClaim, MailGrant};
 
 /// Time for which a mail that has left is remembered. Managers see a fault at most some minutes apart.
-const SENT_TIME: Duration = Duration::from_secs(600);
+const SENT_CLAIM_LIFETIME: Duration = Duration::from_secs(600);
 /// Time for an attempt to send. After that, another manager may try, or the same one after its restart.
-const ATTEMPT_TIME: Duration = MailSettings::TIMEOUT.saturating_add(Duration::from_secs(5));
+const PENDING_CLAIM_LIFETIME: Duration = MailSettings::TIMEOUT.saturating_add(Duration::from_secs(5));
 
 /// The latest claim for each fault. Clones share them.
 #[derive(Clone, Default)]
@@ -39,7 +47,9 @@ impl MailClaims {
         now: Instant,
     ) -> MailGrant {
         let mut claims = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        claims.retain(|_, claim| now - claim.at < if claim.is_sent { SENT_TIME } else { ATTEMPT_TIME });
+        claims.retain(|_, claim| {
+            now - claim.at < if claim.is_sent { SENT_CLAIM_LIFETIME } else { PENDING_CLAIM_LIFETIME }
+        });
 
         let mut grant = MailGrant::default();
         let wanted = lasting.into_iter().map(|id| (id, false)).chain(ended.iter().cloned().map(|id| (id, true)));
@@ -91,7 +101,7 @@ mod tests {
             ask(&claims, "a", event, true, now);
             assert_eq!(ask(&claims, "b", event, false, now), "sent");
         }
-        assert_eq!(ask(&claims, "b", "reminder", false, now + SENT_TIME), "granted");
+        assert_eq!(ask(&claims, "b", "reminder", false, now + SENT_CLAIM_LIFETIME), "granted");
     }
 
     #[test]
@@ -100,7 +110,7 @@ mod tests {
         let now = Instant::now();
         ask(&claims, "a", "start", false, now);
         assert_eq!(ask(&claims, "a", "start", false, now), "granted", "its own retry");
-        assert_eq!(ask(&claims, "b", "start", false, now + ATTEMPT_TIME), "granted");
+        assert_eq!(ask(&claims, "b", "start", false, now + PENDING_CLAIM_LIFETIME), "granted");
     }
 
     #[test]

@@ -1,4 +1,12 @@
 //! Tells failovers from planned hand-overs in the history of the leaders, and finds leaders that keep failing.
+//!
+//! A *failover* is a change of the leader because the former one fell silent, restarted, or stepped down after a
+//! failure. Failovers form a series if they are at most 60 times `mail.fault_after` apart: 90 minutes by default. The
+//! first two of a series get a notice each. From the third on, they are one fault, whose end the module `repeats`
+//! decides.
+//!
+//! For example, leaders crash at the minutes 1, 6 and 8. The first two crashes get a notice, and the third begins the
+//! fault. The longest pause is 5 minutes, so the fault ends 15 minutes after the last crash, at minute 23.
 
 use std::time::Duration;
 
@@ -11,8 +19,8 @@ use super::{
 
 /// Number of failovers from which they are one problem.
 const FAILOVERS_MIN: u32 = 3;
-/// Failovers belong together if at most this many times `mail.fault_after` lies between them: by default 90 minutes.
-const PAUSE_FACTOR: u32 = 60;
+/// Longest pause within a series, as a multiple of `mail.fault_after`.
+const PAUSE_MAX_FACTOR: u32 = 60;
 
 const REMEDY: &str = "Find out why the leaders fail: `symphony history` lists them, and their logs have the details. A \
                       container that lacks memory is killed without a line in its log. Items wait in the queue during \
@@ -96,7 +104,7 @@ impl LeaderHistory {
 
     /// Returns the latest series of failovers, as it stood in `term`.
     fn series_until(&self, term: u64, fault_after: Duration) -> Option<Series<'_>> {
-        let pause_max = fault_after.saturating_mul(PAUSE_FACTOR);
+        let pause_max = fault_after.saturating_mul(PAUSE_MAX_FACTOR);
         let mut repeats = Repeats::new(RepeatRule { count_min: FAILOVERS_MIN, quiet_min: fault_after, pause_max });
 
         let mut series: Option<Series<'_>> = None;

@@ -7,8 +7,16 @@
 //! last seen ── no longer shown ── 30 s ── notice of the end
 //! ```
 //!
-//! Faults that have shared a notice also share its end. A fault that keeps returning counts as lasting, however short
-//! each failure is.
+//! The first two times count from the first sight. For example, the queue is down from 0 s until 200 s. The pages show
+//! that from 15 s, the notice leaves at 90 s, and the notice of the end at 230 s. There are three exceptions:
+//!
+//! - A fault that waiting would not end, such as a full disk, is shown at once, and has its notice after 15 s.
+//! - A server that is already away in the first 15 s of this process has its notice only after 270 s.
+//! - A fault that keeps returning counts as lasting from its fifth failure, however short each is, if they are at most
+//!   15 minutes apart. A database that is down for 10 s after every 120 s has its notice at the fifth failure, and ends
+//!   360 s after the last: see the module `repeats`.
+//!
+//! Faults that have shared a notice also share its end.
 
 mod entry;
 
@@ -22,18 +30,19 @@ use super::{
     subject::Patience,
 };
 
-/// A fault is shown after this fraction of `mail.fault_after`, so that a failover is no problem.
-const SHOWN_DIVISOR: u32 = 6;
-/// A fault has ended after this fraction of `mail.fault_after`, so that a server that crashes in a loop is one fault.
-const ENDED_DIVISOR: u32 = 3;
+/// `mail.fault_after` divided by this is the time until a fault is shown. A failover takes less, and so is no problem.
+const SHOWN_AFTER_DIVISOR: u32 = 6;
+/// `mail.fault_after` divided by this is the absence that ends a fault. A server that crashes in a loop is then one
+/// fault.
+const ENDED_AFTER_DIVISOR: u32 = 3;
 /// A server that is away at the start gets this many times as long. RabbitMQ can need three minutes on a busy machine.
-const START_FACTOR: u32 = 3;
+const START_WAIT_FACTOR: u32 = 3;
 /// Most short failures of a process that are no problem. An owner may well restart it three or four times.
 const RESTARTS_MAX: u32 = 4;
-/// Short failures belong together if at most this many times `mail.fault_after` lies between them.
-const PAUSE_FACTOR: u32 = 10;
+/// Longest pause within a series of short failures, as a multiple of `mail.fault_after`.
+const PAUSE_MAX_FACTOR: u32 = 10;
 /// Longest time that one observation stands for. A machine that has slept knows nothing about that time.
-const STEP_MAX: Duration = Duration::from_secs(30);
+const OBSERVATION_STEP_MAX: Duration = Duration::from_secs(30);
 
 /// The faults that are there, and those whose end is not reported yet.
 #[derive(Clone, Debug)]
@@ -96,7 +105,7 @@ impl FaultLog {
 
     /// Takes an observation that was made `step` after the one before.
     pub fn update(&mut self, observation: Observation, step: Duration, now_ms: i64) {
-        let step = step.min(STEP_MAX);
+        let step = step.min(OBSERVATION_STEP_MAX);
         self.age += step;
 
         for entry in self.entries.values_mut() {
@@ -216,7 +225,7 @@ impl FaultLog {
         if !fault.subject.can_flap() {
             return None;
         }
-        let pause_max = self.fault_after.saturating_mul(PAUSE_FACTOR);
+        let pause_max = self.fault_after.saturating_mul(PAUSE_MAX_FACTOR);
         let processes = if fault.subject == Subject::Scraper { self.scrapers } else { 1 };
         let count_min = RESTARTS_MAX.saturating_mul(processes).saturating_add(1);
         let rule = RepeatRule { count_min, quiet_min: self.fault_after, pause_max };
@@ -237,11 +246,11 @@ impl FaultLog {
         let mailed_after = match patience {
             // The wait collects the letters of a burst.
             Patience::Short => short_time,
-            Patience::LongAtStart if is_at_start => self.fault_after.saturating_mul(START_FACTOR),
+            Patience::LongAtStart if is_at_start => self.fault_after.saturating_mul(START_WAIT_FACTOR),
             Patience::LongAtStart | Patience::Usual => self.fault_after,
         };
         let shown_after = if patience == Patience::Short { Duration::ZERO } else { short_time };
-        Entry::new(fault, shown_after, mailed_after, self.fault_after / ENDED_DIVISOR)
+        Entry::new(fault, shown_after, mailed_after, self.fault_after / ENDED_AFTER_DIVISOR)
     }
 
     /// Returns whether the end of a fault waits for others of its notice. It does not wait beyond their reminder.
@@ -256,7 +265,7 @@ impl FaultLog {
     }
 
     fn short_time(&self) -> Duration {
-        self.fault_after / SHOWN_DIVISOR
+        self.fault_after / SHOWN_AFTER_DIVISOR
     }
 }
 

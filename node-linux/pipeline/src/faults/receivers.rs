@@ -2,6 +2,9 @@
 //!
 //! The Settings page stores the mail server and the channels in the database. If that is lost, the notice about the loss
 //! must still reach them. So a manager remembers them with their revision, which rises with each of the owner's edits.
+//!
+//! For example, a manager remembers a mail server with revision 7. The database is restored from a backup with revision
+//! 5 and no mail server. The manager keeps using the server that it remembers, and reports the fault "Lost settings".
 
 use serde::{Deserialize, Serialize};
 use symphony_model::alert::UsualChannel;

@@ -1,9 +1,19 @@
 //! Decides when repeated short failures are one problem, and when that problem is over.
+//!
+//! A *series* is a run of failures, and a *pause* is the time between two of them. A [`RepeatRule`] has the limits:
+//!
+//! 1. A pause above `pause_max` ends the series.
+//! 2. With `count_min` failures, the series is a problem.
+//! 3. The problem is over after the *quiet time* without a failure. That is three times the longest pause, but between
+//!    `quiet_min` and `pause_max`.
+//!
+//! For example, three failures are needed, and they come at 0, 60 and 100 s. The problem begins at 100 s. The longest
+//! pause is 60 s, so the problem ends 180 s later, at 280 s.
 
 use std::time::Duration;
 
-/// The problem is over after a pause that is this many times as long as the longest one between its failures.
-const QUIET_FACTOR: u32 = 3;
+/// The quiet time, as a multiple of the longest pause.
+const QUIET_PER_LONGEST_PAUSE: u32 = 3;
 
 /// A series of failures with short pauses between them.
 #[derive(Clone, Copy, Debug)]
@@ -47,7 +57,7 @@ impl Repeats {
     /// Returns the time without a failure that ends the problem; none if the series is too short for a problem.
     pub(super) fn quiet_time(&self) -> Option<Duration> {
         let RepeatRule { count_min, quiet_min, pause_max } = self.rule;
-        let quiet = self.longest_pause.saturating_mul(QUIET_FACTOR).max(quiet_min).min(pause_max);
+        let quiet = self.longest_pause.saturating_mul(QUIET_PER_LONGEST_PAUSE).max(quiet_min).min(pause_max);
         (self.count >= count_min).then_some(quiet)
     }
 

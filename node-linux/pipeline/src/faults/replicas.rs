@@ -2,6 +2,15 @@
 //!
 //! Replicas often share one address, so a request to that address cannot tell how many there are. Instead, each replica
 //! reports to the leader. A process that is stopped in an orderly way says goodbye, so scaling down is no fault.
+//!
+//! 1. A replica that has reported for 15 s is *established*, and enters the list in the database.
+//! 2. A listed replica that has not reported for 15 s, and has not said goodbye, is *lost*.
+//! 3. A role has a fault while fewer replicas report than the list expects. If none reports, other checks say so.
+//! 4. A new replica takes the place of a lost one in the list as soon as it is established.
+//!
+//! For example, managers A, B and C report every 4 s, and C is killed after its report at 100 s. From 115 s, the fault
+//! says "only 2 of 3 managers report". Manager D begins to report at 300 s. The fault is then gone, and at 316 s D
+//! replaces C in the list.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -17,7 +26,7 @@ pub const CHECK_IN_PATH: &str = "/v1/check-ins";
 pub const CHECK_IN_EVERY: Duration = Duration::from_secs(4);
 /// A replica is silent if the leader has not heard it for this time. A new replica counts only after the leader has heard it
 /// for as long.
-const SILENCE: Duration = Duration::from_secs(15);
+const SILENCE_LIMIT: Duration = Duration::from_secs(15);
 /// Most processes that the leader keeps track of.
 const REPLICAS_MAX: usize = 1000;
 
@@ -71,13 +80,13 @@ struct Contact {
 
 impl Contact {
     fn is_alive(&self, now: Instant) -> bool {
-        !self.has_left && now - self.latest_at < SILENCE
+        !self.has_left && now - self.latest_at < SILENCE_LIMIT
     }
 
-    /// Returns whether the replica has reported for at least [`SILENCE`]. That rules out a process that crashes soon after its
-    /// start, and a late report that arrives after a goodbye.
+    /// Returns whether the replica has reported for at least [`SILENCE_LIMIT`]. That rules out a process that crashes
+    /// soon after its start, and a late report that arrives after a goodbye.
     fn is_established(&self, now: Instant) -> bool {
-        self.is_alive(now) && self.latest_at - self.first_at >= SILENCE
+        self.is_alive(now) && self.latest_at - self.first_at >= SILENCE_LIMIT
     }
 }
 
@@ -91,12 +100,12 @@ impl Roster {
     /// Notes that a replica runs. Without a `label`, the replica keeps the label that it has.
     pub fn hear(&mut self, role: ReplicaRole, id: &str, label: Option<&str>, now: Instant) {
         let Some(contact) = self.contact(role, id, now) else { return };
-        if now - contact.latest_at >= SILENCE {
+        if now - contact.latest_at >= SILENCE_LIMIT {
             contact.first_at = now;
             contact.has_left = false;
         }
         // A request that was on its way can arrive after the goodbye. Only reports that go on show a new start.
-        contact.has_left &= now - contact.first_at < SILENCE;
+        contact.has_left &= now - contact.first_at < SILENCE_LIMIT;
         contact.latest_at = now;
         if let Some(label) = label {
             contact.label = Some(label.to_owned());
@@ -128,7 +137,7 @@ impl Roster {
                 listed.push(Replica { role: *role, id: id.clone(), label, has_left: false });
             }
         }
-        self.contacts.retain(|_, contact| now - contact.latest_at < SILENCE);
+        self.contacts.retain(|_, contact| now - contact.latest_at < SILENCE_LIMIT);
     }
 
     /// Removes the lost replicas from the list, because they will not return.
@@ -146,7 +155,7 @@ impl Roster {
             let expected: Vec<_> = listed.iter().filter(|replica| replica.role == role && !replica.has_left).collect();
             let alive =
                 self.contacts.iter().filter(|((own, _), contact)| *own == role && contact.is_alive(now)).count();
-            let is_new_leader = now - self.began_at < SILENCE;
+            let is_new_leader = now - self.began_at < SILENCE_LIMIT;
             // If all replicas are silent, either the whole role or the connection to it has failed. Other checks report that.
             // A new leader has not had the time to hear every replica.
             if is_new_leader || (alive == 0 && !expected.is_empty()) {
@@ -171,7 +180,7 @@ impl Roster {
     fn is_lost(&self, replica: &Replica, now: Instant) -> bool {
         let contact = self.contacts.get(&(replica.role, replica.id.clone()));
         let heard_at = contact.map_or(self.began_at, |contact| contact.latest_at);
-        !replica.has_left && now - heard_at >= SILENCE
+        !replica.has_left && now - heard_at >= SILENCE_LIMIT
     }
 
     fn contact(&mut self, role: ReplicaRole, id: &str, now: Instant) -> Option<&mut Contact> {

@@ -15,7 +15,7 @@ use crate::common::fuzz::{
 const BOOTS_SKIPPED: u32 = 1000;
 
 /// After more datagrams of a stranger, its request may be a recording from when it led.
-const REQUEST_AGE_MAX: u32 = 16;
+const REQUEST_AGE_DATAGRAMS_MAX: u32 = 16;
 
 /// A stranger whose handshake reply the node awaits.
 #[derive(Clone, Copy)]
@@ -97,7 +97,8 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
     pub(super) fn judge_reply_of_stranger(&mut self, datagram: &Datagram, reply: &Handshake) {
         require!(OneOrigin, reply.members_digest == self.record.document.origin, "accepts a reply without its origin");
         let leads_at = self.record.ledger.asked_stranger.take().and_then(|stranger| stranger.leads_at);
-        let leads = leads_at.is_some_and(|request| (request..=request + REQUEST_AGE_MAX).contains(&datagram.counter));
+        let leads =
+            leads_at.is_some_and(|request| (request..=request + REQUEST_AGE_DATAGRAMS_MAX).contains(&datagram.counter));
         let has_met = reply.known.session.0 != 0;
 
         // A node with an intact state forgets a peer only to make room.

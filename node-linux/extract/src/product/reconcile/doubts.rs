@@ -3,7 +3,7 @@
 use symphony_model::{item::Reason, stock::Stock};
 
 use super::{
-    price::{CENTS, PriceCase, Verdict, has_ratio},
+    price::{CENTS_RATIO, PriceCase, Verdict, has_ratio},
     stock::StockCase,
 };
 use crate::{
@@ -11,14 +11,14 @@ use crate::{
     product::{
         entry::{Dispute, Price, is_same, may_share_currency},
         visible::{
-            page::{NEAR, Statement},
+            page::{NEAR_PIECES_MAX, Statement},
             price_candidates::Candidate,
         },
     },
 };
 
 /// The lead below which two statements are about as likely, as in `<p>In stock</p><p>Sold out</p>`.
-const STATEMENT_MARGIN: f64 = 1.0;
+const STATEMENT_SCORE_MARGIN: f64 = 1.0;
 
 /// Returns the doubt about the `chosen` price. `open_graph` is the price in the meta elements.
 pub(super) fn about_price(
@@ -57,7 +57,7 @@ pub(super) fn about_stock(case: &StockCase<'_>, chosen: Stock) -> Option<Dispute
 /// Returns whether an amount may be something else than the declared cents: 300, and "Gift box €3".
 fn may_match_by_chance(declared: &StatedPrice, amount: &Candidate<'_>) -> bool {
     let is_price = !amount.is_denied && (amount.is_named || (amount.is_plain() && amount.distance == 0));
-    has_ratio(declared, amount.money(), CENTS) && amount.money().value().fract() == 0.0 && !is_price
+    has_ratio(declared, amount.money(), CENTS_RATIO) && amount.money().value().fract() == 0.0 && !is_price
 }
 
 /// Doubts an amount that has a close rival or a gross price beside it, or that won only for want of a better one.
@@ -67,7 +67,7 @@ fn about_guess(case: &PriceCase<'_>, chosen: &Candidate<'_>) -> Option<Dispute<S
         return Some(Dispute::with(Reason::Rival, rival.money().clone()));
     }
     let page = case.evidence.page;
-    let is_at_heading = chosen.is_clear() || chosen.distance <= NEAR / 10;
+    let is_at_heading = chosen.is_clear() || chosen.distance <= NEAR_PIECES_MAX / 10;
     let may_be_of_neighbour =
         (case.is_unavailable || page.is_sold_out()) && (!is_at_heading || page.is_of_neighbour(chosen.amount));
     (chosen.is_denied || chosen.is_in_sentence || chosen.lacks_tax || may_be_of_neighbour)
@@ -95,7 +95,7 @@ fn other_shown_price(case: &PriceCase<'_>) -> Option<Dispute<StatedPrice>> {
 
 fn other_declared_price(chosen: &Price, other: &StatedPrice) -> Option<Dispute<StatedPrice>> {
     let money = &chosen.money;
-    let differs = may_share_currency(money, other) && !is_same(money, other) && !has_ratio(other, money, CENTS);
+    let differs = may_share_currency(money, other) && !is_same(money, other) && !has_ratio(other, money, CENTS_RATIO);
     (differs && chosen.is_sure()).then(|| Dispute::with(Reason::Rival, other.clone()))
 }
 
@@ -111,7 +111,7 @@ fn other_shown_stock(case: &StockCase<'_>, chosen: Stock, best: &Statement) -> O
 /// Doubts a stock that only words tell: if others contradict them, or if nothing bears out "not in stock".
 fn about_words(case: &StockCase<'_>, chosen: &Statement) -> Option<Dispute<Stock>> {
     let page = case.evidence.page;
-    let is_close = |it: &Statement| it.counts() && it.score.value > chosen.score.value - STATEMENT_MARGIN;
+    let is_close = |it: &Statement| it.counts() && it.score.value > chosen.score.value - STATEMENT_SCORE_MARGIN;
     let is_rival = |it: &&Statement| {
         it.stock != chosen.stock && (is_close(it) || (it.is_firm() && chosen.stock != Stock::InStock))
     };

@@ -15,7 +15,7 @@ use crate::{
         scripts::{literal, magento, product_object},
         visible::{
             outline::only,
-            page::NEAR,
+            page::NEAR_PIECES_MAX,
             vocabulary::{VARIANT_LABEL, VARIANT_NAME},
         },
     },
@@ -123,7 +123,7 @@ pub(crate) fn links(evidence: &Evidence<'_>) -> Option<Vec<Url>> {
                 .take(4)
                 .any(|it| !layout.holds_heading(it) && VARIANT_NAME.occur_in(&it.names))
         };
-        if !layout.is_foreign(part.index) && (is_in_row || (page.distance(start) <= NEAR && is_named())) {
+        if !layout.is_foreign(part.index) && (is_in_row || (page.distance(start) <= NEAR_PIECES_MAX && is_named())) {
             row_end = is_in_row.then_some(part.pieces.end);
             urls.extend(part.element.attr("href").and_then(|it| resolve_url(it, &page_urls.base)));
         }
@@ -143,7 +143,7 @@ pub(crate) fn links(evidence: &Evidence<'_>) -> Option<Vec<Url>> {
         url.path() != page_urls.requested.path() && url.path() != "/" && top(url) == top(&page_urls.requested)
     });
     urls.truncate(VARIANTS_MAX);
-    let mut near = page.own.iter().take_while(|it| page.distance(**it) <= NEAR);
+    let mut near = page.own.iter().take_while(|it| page.distance(**it) <= NEAR_PIECES_MAX);
     (!urls.is_empty() || near.any(|it| is_label(outline.lower(&only(*it))))).then_some(urls)
 }
 

@@ -30,7 +30,7 @@ use crate::{
 const DEPTH_MAX: usize = 6;
 
 /// Least ratio of another amount to the price for it to be a price too. €2 beside €40 is rather a deposit.
-const ALTERNATIVE_MIN: f64 = 0.3;
+const ALTERNATIVE_RATIO_MIN: f64 = 0.3;
 
 /// The amounts that a selector matches.
 pub(crate) struct Matches<'a> {
@@ -92,8 +92,9 @@ impl<'a> Matches<'a> {
     /// Returns another amount than the automatic price that a selector without a match may have meant.
     fn alternative(&self, automatic: &StatedPrice) -> Option<StatedPrice> {
         let current = self.evidence.shown.all().filter(|it| !it.is_former && !it.has_other_subject);
-        let is_alternative =
-            |money: &StatedPrice| !is_same(money, automatic) && money.value() >= automatic.value() * ALTERNATIVE_MIN;
+        let is_alternative = |money: &StatedPrice| {
+            !is_same(money, automatic) && money.value() >= automatic.value() * ALTERNATIVE_RATIO_MIN
+        };
         likeliest(current.filter(|it| is_alternative(it.money()))).map(|it| it.money().clone())
     }
 

@@ -6,7 +6,7 @@ use symphony_model::item::Reason;
 use url::Url;
 
 use super::{
-    price::{CENTS, divide_cents, has_ratio},
+    price::{CENTS_RATIO, divide_cents, has_ratio},
     variants::cheapest,
 };
 use crate::{
@@ -37,11 +37,11 @@ pub(crate) fn read(evidence: &Evidence<'_>, deadline: Deadline) -> Result<Vec<En
     };
     // A list shows only some of its products before it is scrolled.
     let count = |ratio| entries.iter().filter(|it| is_shown(it, ratio)).count();
-    let are_in_cents = count(CENTS) > count(1.0);
+    let are_in_cents = count(CENTS_RATIO) > count(1.0);
     for entry in &mut entries {
         deadline.check()?;
         let is_in_cents = match card(entry) {
-            Some(_) => !is_shown(entry, 1.0) && (are_in_cents || is_shown(entry, CENTS)),
+            Some(_) => !is_shown(entry, 1.0) && (are_in_cents || is_shown(entry, CENTS_RATIO)),
             None => are_in_cents,
         };
         if is_in_cents {

@@ -10,7 +10,7 @@ use crate::{
         entry::{Entry, is_same, may_share_currency},
         evidence::Evidence,
         visible::{
-            page::NEAR,
+            page::NEAR_PIECES_MAX,
             price_candidates::{Candidate, TAX},
             vocabulary::APPROXIMATE,
         },
@@ -21,10 +21,10 @@ use crate::{
 const OUTDATED: RangeInclusive<f64> = 0.5..=3.0;
 
 /// The ratio of an amount in cents to the price: 4995 for €49.95.
-pub(super) const CENTS: f64 = 100.0;
+pub(super) const CENTS_RATIO: f64 = 100.0;
 
 /// The ratio of an amount with a point for thousands to the price: 1.299 for €1299.
-const THOUSANDS: f64 = 0.001;
+const THOUSANDS_RATIO: f64 = 0.001;
 
 /// The rules for a product without a declared price.
 const UNDECLARED: &[Rule] = &[
@@ -111,7 +111,7 @@ impl VariantPrices {
         let old_price = best.and_then(|best| evidence.shown.old_price(best));
         (entries.len() > 1).then(|| Self {
             is_any_shown: prices().any(|it| evidence.shown.find(it).is_some()),
-            are_in_cents: best.is_some_and(|best| prices().any(|it| has_ratio(it, best.money(), CENTS))),
+            are_in_cents: best.is_some_and(|best| prices().any(|it| has_ratio(it, best.money(), CENTS_RATIO))),
             reduced: old_price
                 .and_then(|old| entries.iter().position(|it| it.money().is_some_and(|it| is_same(it, &old)))),
         })
@@ -209,7 +209,7 @@ pub(super) fn take(entry: &mut Entry, amount: &Candidate<'_>, source: Source) {
 pub(super) fn divide_cents(entry: &mut Entry) {
     let prices = entry.price.iter_mut().map(|(price, _)| &mut price.money);
     for money in prices.chain(entry.old_price.iter_mut().map(|(money, _)| money)) {
-        money.amount = format!("{:.*}", money.currency.minor_digits(), money.value() / CENTS);
+        money.amount = format!("{:.*}", money.currency.minor_digits(), money.value() / CENTS_RATIO);
     }
 }
 
@@ -277,7 +277,7 @@ fn declared_and_shown<'a>(case: &PriceCase<'a>) -> Option<Verdict<'a>> {
 fn misscaled<'a>(case: &PriceCase<'a>) -> Option<Verdict<'a>> {
     let declared = case.declared.as_ref()?;
     let best = case.challenger()?;
-    [CENTS, THOUSANDS]
+    [CENTS_RATIO, THOUSANDS_RATIO]
         .into_iter()
         .any(|ratio| has_ratio(declared, best.money(), ratio))
         .then_some(Verdict::Rescaled(best))
@@ -292,7 +292,7 @@ fn reduced<'a>(case: &PriceCase<'a>) -> Option<Verdict<'a>> {
 /// A script has 12, and the page shows "Price: €30": €30.
 fn shown_beats_script<'a>(case: &PriceCase<'a>) -> Option<Verdict<'a>> {
     let best = case.readable_challenger()?;
-    (case.is_from_script && best.is_named && best.distance <= NEAR).then_some(Verdict::Shown(best))
+    (case.is_from_script && best.is_named && best.distance <= NEAR_PIECES_MAX).then_some(Verdict::Shown(best))
 }
 
 /// Declared 30, and only "Price: €33" below the heading: €33.

@@ -12,7 +12,7 @@ use crate::{
         structured::schema_org::DeclaredProduct,
         visible::{
             outline::Part,
-            page::NEAR,
+            page::NEAR_PIECES_MAX,
             price_candidates::Candidate,
             vocabulary::{FEATURED_NAME, RESULTS},
         },
@@ -75,7 +75,7 @@ impl<'a> Evidence<'a> {
             || page.buy_box.is_some()
             || (page.deferral.is_some() && best.is_some_and(Candidate::is_clear));
         let has_sku = page.sku.is_some();
-        let is_apart = page.layout.teasers.iter().all(|it| page.distance(*it) > NEAR / 3);
+        let is_apart = page.layout.teasers.iter().all(|it| page.distance(*it) > NEAR_PIECES_MAX / 3);
         let is_declared = self.metadata.has_type("product") && is_apart;
         let count = |signs: &[bool]| signs.iter().filter(|it| **it).count();
         match best {
@@ -85,8 +85,8 @@ impl<'a> Evidence<'a> {
                 let is_stocked =
                     page.statement().is_some_and(|it| it.is_field && it.piece.abs_diff(best.amount.piece) <= 2);
                 // Without a button or a number, the amount may be that of a filter or a banner above a list.
-                let is_placed =
-                    best.distance <= NEAR / 3 && (is_apart || ((has_identifier || is_stocked) && best.is_clear()));
+                let is_placed = best.distance <= NEAR_PIECES_MAX / 3
+                    && (is_apart || ((has_identifier || is_stocked) && best.is_clear()));
                 has_button || has_sku || (is_placed && count(&signs) >= 2)
             }
             None if page.layout.has_stray_heading => has_sku && has_button && page.is_sold_out(),
@@ -94,7 +94,7 @@ impl<'a> Evidence<'a> {
                 let is_named = page.outline.ancestors(heading.index).take(3).any(|it| it.names.starts_with("product "));
                 let is_placed = page.statement().is_some_and(|it| {
                     let distance = page.distance(it.piece);
-                    (is_named || (it.is_field && distance <= NEAR / 3)) && (is_apart || distance == 0)
+                    (is_named || (it.is_field && distance <= NEAR_PIECES_MAX / 3)) && (is_apart || distance == 0)
                 });
                 has_sku || has_button || has_identifier || is_declared || is_placed
             }
@@ -166,11 +166,11 @@ impl<'a> Evidence<'a> {
 
         let start = page.heading().map_or(0, |heading| heading.pieces.start);
         let Some(first) = teasers.iter().find(|it| **it >= start) else { return false };
-        let is_bought = |piece: usize| page.buttons.iter().any(|it| it.abs_diff(piece) <= NEAR / 2);
+        let is_bought = |piece: usize| page.buttons.iter().any(|it| it.abs_diff(piece) <= NEAR_PIECES_MAX / 2);
         match self.shown.best() {
             Some(best) => (best.amount.piece > *first && !is_bought(best.amount.piece)) || self.has_featured_offer(),
             None => {
-                page.distance(*first) <= NEAR
+                page.distance(*first) <= NEAR_PIECES_MAX
                     && page.statement().is_none()
                     && page.sku.is_none()
                     && !page.buttons.iter().any(|it| (start..*first).contains(it))
@@ -186,7 +186,7 @@ impl<'a> Evidence<'a> {
         let piece = best.amount.piece;
         let name = outline.lower(&heading.pieces);
         let mut following = page.layout.teasers.iter().filter(|it| **it > piece);
-        if following.next().is_none_or(|first| first - piece > NEAR / 3) || following.count() < 2 {
+        if following.next().is_none_or(|first| first - piece > NEAR_PIECES_MAX / 3) || following.count() < 2 {
             return false;
         }
 

@@ -16,7 +16,7 @@ const DEPTH_MAX: usize = 100;
 const LEVELS_MAX: usize = 2;
 
 /// Longest string that is kept, in bytes. Longer ones are descriptions.
-const STRING_MAX: usize = 500;
+const STRING_SIZE_MAX: usize = 500;
 
 /// Passes each outermost object or list of a script to `take`. Returns false if one is cut for its size.
 pub(crate) fn scan(script: &str, deadline: Deadline, take: &mut dyn FnMut(Value)) -> Result<bool, Unreadable> {
@@ -138,7 +138,7 @@ impl<'a> Parser<'a> {
                 self.inner.push(text);
                 return Some(Value::Null);
             }
-            return Some(if text.len() <= STRING_MAX { text.into() } else { Value::Null });
+            return Some(if text.len() <= STRING_SIZE_MAX { text.into() } else { Value::Null });
         }
 
         let value = match self.word()? {

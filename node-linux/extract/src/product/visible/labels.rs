@@ -19,11 +19,11 @@ use crate::{
 };
 
 /// Longest label, and longest condition, in characters. A longer text is a sentence about something else.
-const LABEL_MAX: usize = 80;
-const CONDITION_MAX: usize = 40;
+const LABEL_CHARS_MAX: usize = 80;
+const CONDITION_CHARS_MAX: usize = 40;
 
 /// Most characters between a number and the words about it: the currency in "5 EUR off".
-const CURRENCY_MAX: usize = 3;
+const CURRENCY_CHARS_MAX: usize = 3;
 
 /// Fewest words of a remark, such as "Orders ship today".
 const REMARK_WORDS_MIN: usize = 3;
@@ -85,7 +85,7 @@ impl<'a> Labels<'a> {
         };
         let is_label_above = !label.is_empty() && !label.ends_with([':', '：']) && line(previous) != line(amount.piece);
         let label =
-            if label.ends_with('%') || is_badge(label) || label.chars().count() > LABEL_MAX { "" } else { label };
+            if label.ends_with('%') || is_badge(label) || label.chars().count() > LABEL_CHARS_MAX { "" } else { label };
 
         let text = outline.lower(pieces);
         let (before, rest) = text.split_at(start_of_number(text, amount));
@@ -127,7 +127,7 @@ impl<'a> Labels<'a> {
     pub(super) fn set_condition(&self, conditions: &Phrases) -> bool {
         let trailer = if CONDITION_START.start(self.next) { self.next } else { "" };
         let is_condition = |text: &str| {
-            text.chars().count() <= CONDITION_MAX && conditions.occur_in(text) && !UNCONDITIONAL.occur_in(text)
+            text.chars().count() <= CONDITION_CHARS_MAX && conditions.occur_in(text) && !UNCONDITIONAL.occur_in(text)
         };
         [self.label, self.before, self.rest, trailer].into_iter().any(is_condition)
     }
@@ -306,5 +306,5 @@ fn is_badge(label: &str) -> bool {
 }
 
 fn is_currency(gap: &str) -> bool {
-    gap.trim().chars().count() <= CURRENCY_MAX && !gap.contains(['+', '&', '('])
+    gap.trim().chars().count() <= CURRENCY_CHARS_MAX && !gap.contains(['+', '&', '('])
 }

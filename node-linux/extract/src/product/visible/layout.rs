@@ -1,4 +1,9 @@
 //! Divides a page into its subject and the rest: finds the heading, the navigation and the teasers of other products.
+//!
+//! The *heading* is the element that is most like the title of the page. Its score is that similarity, from 0 to 1. An
+//! `h1` gains 0.5, and any element gains 0.15 if an amount follows within 10 pieces. In the navigation or the logo, the
+//! score is divided by 4. So an `h1` with a similarity of 0.6 above a price has 1.25, and wins over a breadcrumb that
+//! repeats the title exactly.
 
 use std::collections::HashMap;
 
@@ -22,7 +27,7 @@ use crate::{
 const TEASER_PIECES_MAX: usize = 80;
 
 /// Longest heading, in bytes.
-const HEADING_MAX: usize = 400;
+const HEADING_SIZE_MAX: usize = 400;
 
 static TITLE_NAME: Phrases = Phrases::new("title|name|heading");
 static LOGO_NAME: Phrases = Phrases::new("logo|site title|site name");
@@ -131,7 +136,9 @@ impl Layout {
             let text = outline.lower(&part.pieces);
             let is_leaf = part.pieces.len() == 1 && part.end == part.index + 1;
             let is_titled = part.pieces.len() <= 4 && TITLE_NAME.occur_in(&part.names);
-            if !(is_leaf || is_titled || part.is_heading()) || !(1..=HEADING_MAX).contains(&text.len()) || text == site
+            if !(is_leaf || is_titled || part.is_heading())
+                || !(1..=HEADING_SIZE_MAX).contains(&text.len())
+                || text == site
             {
                 continue;
             }

@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// Most bytes kept of a text node and of a naming attribute. Longer texts are prose.
-const PIECE_MAX: usize = 400;
+const PIECE_SIZE_MAX: usize = 400;
 
 /// A visible element.
 pub(crate) struct Part<'a> {
@@ -148,9 +148,9 @@ impl<'a> Outline<'a> {
         // Marks of the writing direction surround many labels and values.
         let is_gap = |char: char| char.is_whitespace() || matches!(char, '\u{200b}' | '\u{200e}' | '\u{200f}');
         for word in text.split(is_gap).filter(|word| !word.is_empty()) {
-            self.text.push_str(prefix(word, PIECE_MAX));
+            self.text.push_str(prefix(word, PIECE_SIZE_MAX));
             self.text.push(' ');
-            if self.text.len() - start > PIECE_MAX {
+            if self.text.len() - start > PIECE_SIZE_MAX {
                 break;
             }
         }
@@ -185,9 +185,9 @@ fn names(element: ElementRef<'_>) -> String {
 
 /// Appends the words of a name in lower case, with a space after each: `sale price ` for `salePrice`.
 pub(crate) fn push_words(words: &mut String, name: &str) {
-    words.reserve(name.len().min(PIECE_MAX) + 4);
+    words.reserve(name.len().min(PIECE_SIZE_MAX) + 4);
     let mut previous = b' ';
-    for byte in name.bytes().take(PIECE_MAX).chain(*b" ") {
+    for byte in name.bytes().take(PIECE_SIZE_MAX).chain(*b" ") {
         let byte = if byte.is_ascii_alphabetic() { byte } else { b' ' };
         if previous.is_ascii_lowercase() && byte.is_ascii_uppercase() {
             words.push(' ');

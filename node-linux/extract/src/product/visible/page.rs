@@ -33,7 +33,7 @@ use crate::{
 };
 
 /// The greatest [`Page::distance`] of what stands beside the heading.
-pub(crate) const NEAR: usize = 60;
+pub(crate) const NEAR_PIECES_MAX: usize = 60;
 
 /// The visible content of a page.
 pub(crate) struct Page<'a> {
@@ -160,9 +160,9 @@ impl<'a> Page<'a> {
             let is_choice = opener.is_some_and(|rest| rest.is_empty() || rest.starts_with(':'));
             !is_label && !is_choice && !self.is_brand(&before) && before.len() >= if starts_with_title { 1 } else { 2 }
         };
-        let is_far = self.distance(amount.piece) > NEAR
-            && amount.piece.abs_diff(notice) > NEAR / 3
-            && self.deferral.is_none_or(|it| !(amount.piece..amount.piece + NEAR / 3).contains(&it));
+        let is_far = self.distance(amount.piece) > NEAR_PIECES_MAX
+            && amount.piece.abs_diff(notice) > NEAR_PIECES_MAX / 3
+            && self.deferral.is_none_or(|it| !(amount.piece..amount.piece + NEAR_PIECES_MAX / 3).contains(&it));
         is_far || self.outline.around(amount.piece).take_while(is_apart).any(has_title)
     }
 

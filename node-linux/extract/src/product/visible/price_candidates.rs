@@ -1,4 +1,17 @@
 //! Scores each visible amount by how likely it is the price of the page's product.
+//!
+//! A *piece* is one visible text of the page, and an amount's *distance* from the product's heading is counted in
+//! pieces. Those above the heading count threefold.
+//!
+//! 1. An amount starts with `-ln(1 + distance / 5)` points: 0 at the heading, -0.7 at a distance of 5, and -2.6 at 60.
+//! 2. `score_amount` adds a weight for each sign, such as +2 if it is called a price, +1 near a buy button, -2.5 if it
+//!    has a condition, and -5 if it is about something else. `relations` then compares the amounts with each other.
+//! 3. The highest score wins, unless that amount is a former price, or has less than -1.5 points. `find_best` says when
+//!    a neighbour wins instead.
+//! 4. Another amount that is less than 0.25 points behind is a *rival*, and causes a doubt.
+//!
+//! For example, `<p class=price>€30</p>` at a distance of 5 and near the buy button has -0.7 + 2 + 1 = 2.3 points.
+//! "Shipping €4.90" below it is about something else, and so stays below -1.5.
 
 mod relations;
 
@@ -11,7 +24,7 @@ use super::{
     amounts::VisibleAmount,
     labels::{Labels, Tax},
     outline::Part,
-    page::{NEAR, Page},
+    page::{NEAR_PIECES_MAX, Page},
     score::Score,
     vocabulary::{
         APPROXIMATE, CART_NAME, CONDITIONAL, CONDITIONAL_NAME, CURRENT_NAME, FORMER, FORMER_NAME, OTHER_AMOUNT_NAME,
@@ -27,10 +40,10 @@ use crate::{
 pub(crate) const TAX: RangeInclusive<f64> = 1.02..=1.28;
 
 /// The lead below which two amounts are about as likely, as in `<p>€30</p><p>€40</p>`.
-const RIVAL_MARGIN: f64 = 0.25;
+const RIVAL_SCORE_MARGIN: f64 = 0.25;
 
 /// The ratios of the exact price of one item to the rounded one: €4.49 for 100 is "€0.04 each".
-const SHARE_ROUNDING: Range<f64> = 0.85..1.15;
+const SHARE_ROUNDING_RATIOS: Range<f64> = 0.85..1.15;
 
 /// Most rivals that are examined.
 const RIVALS_MAX: usize = 20;
@@ -46,7 +59,7 @@ const SCORE_MIN: f64 = -1.5;
 const SCORE_CLEAR: f64 = 0.5;
 
 /// Most pieces between a price and its former price.
-const BESIDE: usize = 6;
+const BESIDE_PIECES_MAX: usize = 6;
 
 /// What an amount loses beside words such as "Fast delivery".
 const EXTRA_PENALTY: f64 = 2.5;
@@ -55,10 +68,10 @@ const EXTRA_PENALTY: f64 = 2.5;
 const OTHER_OFFER_PENALTY: f64 = 2.5;
 
 /// The distance at which the price of the buy box counts, wherever that stands.
-const BOX_DISTANCE: usize = 10;
+const BOX_DISTANCE_PIECES: usize = 10;
 
 /// The usual ratios of a reduced price to the former one. €3 beside €40 is rather something else.
-const REDUCTION: Range<f64> = 0.3..1.0;
+const REDUCTION_RATIOS: Range<f64> = 0.3..1.0;
 
 /// An amount that is not foreign.
 pub(crate) struct Candidate<'a> {
@@ -118,7 +131,7 @@ impl Candidate<'_> {
 
     /// Returns whether it is called a price, stands close to the heading, and nothing speaks against it.
     pub(crate) fn is_clear(&self) -> bool {
-        self.is_named && self.distance <= NEAR / 3 && self.score.value >= SCORE_CLEAR
+        self.is_named && self.distance <= NEAR_PIECES_MAX / 3 && self.score.value >= SCORE_CLEAR
     }
 
     /// Returns whether it is called a price, and stands in or next to the nearest button that buys.
@@ -133,7 +146,7 @@ impl Candidate<'_> {
 
     /// Returns whether it stands alone right below the heading, near a buy button. Generated names call nothing a price.
     pub(crate) fn follows_heading(&self) -> bool {
-        self.is_plain() && self.distance <= BESIDE / 2 && self.score.value >= SCORE_CLEAR
+        self.is_plain() && self.distance <= BESIDE_PIECES_MAX / 2 && self.score.value >= SCORE_CLEAR
     }
 
     pub(crate) fn is_net(&self) -> bool {
@@ -158,12 +171,12 @@ impl Candidate<'_> {
             && self.is_bare
             && !self.is_denied
             && !self.is_net()
-            && REDUCTION.contains(&(self.money().value() / other.money().value()))
+            && REDUCTION_RATIOS.contains(&(self.money().value() / other.money().value()))
     }
 
     /// Returns whether it stands in one group of prices with another amount.
     pub(crate) fn is_beside(&self, other: &Self) -> bool {
-        self.amount.piece.abs_diff(other.amount.piece) <= BESIDE
+        self.amount.piece.abs_diff(other.amount.piece) <= BESIDE_PIECES_MAX
     }
 }
 
@@ -179,7 +192,7 @@ impl<'a> PriceCandidates<'a> {
         // A former price vouches for the lower amount that follows it.
         for at in 1..candidates.len() {
             if let Some([higher, lower]) = candidates.get_mut(at - 1..=at)
-                && lower.amount.piece - higher.amount.piece <= BESIDE
+                && lower.amount.piece - higher.amount.piece <= BESIDE_PIECES_MAX
                 && !lower.is_denied
                 && lower.money().value() < higher.money().value()
             {
@@ -226,7 +239,7 @@ impl<'a> PriceCandidates<'a> {
         let is_sale =
             |it: &Candidate<'_>| it.distance < chosen.distance && former.is_some_and(|former| it.undercuts(former));
         let close = self.current().filter(|it| {
-            it.score.value > chosen.score.value - RIVAL_MARGIN
+            it.score.value > chosen.score.value - RIVAL_SCORE_MARGIN
                 || is_plainer(it)
                 || is_suspected_price(it)
                 || is_sale(it)
@@ -275,7 +288,7 @@ impl<'a> PriceCandidates<'a> {
         let former = self
             .candidates
             .iter()
-            .filter(|it| it.is_former && gap(it) <= BESIDE && it.money().cmp_amount(price.money()).is_gt());
+            .filter(|it| it.is_former && gap(it) <= BESIDE_PIECES_MAX && it.money().cmp_amount(price.money()).is_gt());
         price.amount.old_price.clone().or_else(|| former.min_by_key(|it| gap(it)).map(|it| it.money().clone()))
     }
 
@@ -300,8 +313,10 @@ fn labels_checkbox(part: &Part<'_>) -> bool {
 fn is_whole_pack(page: &Page<'_>, position: usize) -> bool {
     let Some([pack, share]) = page.amounts.get(position..position + 2) else { return false };
     let ratio = pack.price.money.value() / share.price.money.value();
-    let is_ratio = |size| SHARE_ROUNDING.contains(&(ratio / f64::from(size)));
-    share.piece - pack.piece <= BESIDE && ratio > 1.0 && Labels::new(page, pack, &[]).pack_size().is_some_and(is_ratio)
+    let is_ratio = |size| SHARE_ROUNDING_RATIOS.contains(&(ratio / f64::from(size)));
+    share.piece - pack.piece <= BESIDE_PIECES_MAX
+        && ratio > 1.0
+        && Labels::new(page, pack, &[]).pack_size().is_some_and(is_ratio)
 }
 
 /// Returns whether an amount is emphasised within a sentence: `Members collect <b>€3</b> with this order`.
@@ -342,7 +357,7 @@ fn score_amount<'a>(page: &Page<'_>, amount: &'a VisibleAmount, is_price_of_box:
     let is_above = !is_price_of_box && heading.is_some_and(|heading| amount.piece < heading);
     let has_button = is_price_of_box || page.buttons.iter().any(|button| button.abs_diff(amount.piece) <= 15);
     let letters = outline.text(&amount.pieces).chars().filter(|char| char.is_alphabetic()).count();
-    let distance = page.distance(amount.piece).min(if is_price_of_box { BOX_DISTANCE } else { usize::MAX });
+    let distance = page.distance(amount.piece).min(if is_price_of_box { BOX_DISTANCE_PIECES } else { usize::MAX });
     let has_other_subject =
         labels.name_other_subject() || is_called(&OTHER_AMOUNT_NAME) || (is_above && is_called(&CART_NAME));
     // The product itself may be used, or a bundle.
@@ -361,7 +376,7 @@ fn score_amount<'a>(page: &Page<'_>, amount: &'a VisibleAmount, is_price_of_box:
     score.add("called a price", 2.0, is_named);
     score.add("called current", 0.5, is_current);
     score.add("near a buy button", 1.0, has_button);
-    score.add("far away", -1.5, distance > NEAR && !has_button);
+    score.add("far away", -1.5, distance > NEAR_PIECES_MAX && !has_button);
     score.add("above the heading", -0.5, is_above);
     score.add("in a sentence", -1.0, letters > LABEL_LETTERS_MAX || (!is_named && interrupts_sentence(page, amount)));
     score.add("with other numbers", -1.0, !is_named && labels.after().contains(char::is_numeric));

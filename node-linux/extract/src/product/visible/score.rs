@@ -3,7 +3,7 @@
 use std::fmt;
 
 /// The distance from the heading, in pieces, that costs ln 2 points.
-const DISTANCE_SCALE: f64 = 5.0;
+const DISTANCE_SCALE_PIECES: f64 = 5.0;
 
 /// A sum of named weights.
 #[derive(Clone, Default)]
@@ -16,7 +16,7 @@ impl Score {
     /// Returns the score of a candidate of which only the distance from the heading is known.
     pub(crate) fn from_distance(distance: usize) -> Self {
         let mut score = Self::default();
-        score.add("distance", -(1.0 + distance as f64 / DISTANCE_SCALE).ln(), distance > 0);
+        score.add("distance", -(1.0 + distance as f64 / DISTANCE_SCALE_PIECES).ln(), distance > 0);
         score
     }
 

@@ -1,4 +1,13 @@
 //! Finds the row of headings in a table whose headings are not known as a whole.
+//!
+//! 1. An *item row* has at least two cells, one of them an amount. The *usual width* is the median number of their
+//!    cells. The *first item* is the first item row of at least that width.
+//! 2. That row is the headings after all, if it has a known heading and is unlike the other item rows, as `Name | 2027`
+//!    is above `Kettle | 29.90`.
+//! 3. Otherwise the headings are a row above it that has no amount, but a cell above one of its amounts. The widest
+//!    wins, up to the usual width, and then the one with most words that hint at a role.
+//! 4. Without such a row, the table has no headings. It then needs at least three item rows, and a first item that is
+//!    like the others.
 
 use crate::{
     cell::Row,

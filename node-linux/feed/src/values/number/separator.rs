@@ -1,6 +1,11 @@
 //! Chooses the decimal separator of a column. `docs/list-columns.md` shows the order of [`choose`].
 //!
 //! A cell such as `4,5` *shows* its separator. A cell such as `1.250` is *ambiguous*, and its point is its *mark*.
+//!
+//! The first of these decides: the setting `decimal`, the feed's last list, the column's own cells, the prices, and the
+//! other columns. For example, in a first list with `4,5` and `1.250` in one column, the comma is the separator, so
+//! `1.250` is 1250. If the column has only `1.250` and nothing else gives a hint, the separator is unknown, and the
+//! owner is asked to set it.
 
 use symphony_model::number::{NumberColumn, NumberText, Separator};
 

@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// Longest text of a button, in bytes.
-const CAPTION_MAX: usize = 90;
+const CAPTION_SIZE_MAX: usize = 90;
 
 /// Most pieces of a form that only asks for a mail address.
 const FORM_PIECES_MAX: usize = 5;
@@ -122,7 +122,7 @@ pub(super) fn is_button(part: &Part<'_>) -> bool {
 /// Returns the text of a part in lower case, or nothing if that is too long for a button.
 fn caption<'a>(outline: &'a Outline<'_>, part: &Part<'_>) -> Cow<'a, str> {
     if part.tag() == "input" && matches!(part.element.attribute("type"), Some("submit" | "button")) {
-        return prefix(part.element.attribute("value").unwrap_or_default(), CAPTION_MAX).to_lowercase().into();
+        return prefix(part.element.attribute("value").unwrap_or_default(), CAPTION_SIZE_MAX).to_lowercase().into();
     }
-    Some(outline.lower(&part.pieces)).filter(|text| text.len() <= CAPTION_MAX).unwrap_or_default().into()
+    Some(outline.lower(&part.pieces)).filter(|text| text.len() <= CAPTION_SIZE_MAX).unwrap_or_default().into()
 }

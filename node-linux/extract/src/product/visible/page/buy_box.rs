@@ -5,7 +5,7 @@
 use std::ops::Range;
 
 use super::{
-    NEAR, Page,
+    NEAR_PIECES_MAX, Page,
     buttons::{asks_for_choice, declines, defers, has_other_action, is_loading, works},
 };
 use crate::{
@@ -22,16 +22,16 @@ use crate::{
 };
 
 /// Most pieces between a button and its price, or the heading. A table of sizes may stand there.
-const REACH: usize = 3 * NEAR;
+const REACH_PIECES_MAX: usize = 3 * NEAR_PIECES_MAX;
 
 /// Most pieces after the button that are still about its offer.
-const TAIL: usize = 10;
+const TAIL_PIECES_MAX: usize = 10;
 
 /// Most pieces of a box with another product, whose title stands outside the element with price and button.
 const CARD_PIECES_MAX: usize = 15;
 
 /// The least similarity with which the title of a box repeats the heading, as "Buy Steel kettle" does.
-const SAME_TITLE_MIN: f64 = 0.7;
+const TITLE_SIMILARITY_MIN: f64 = 0.7;
 
 /// Most buttons like "Select a size" or "Sold out" that are examined.
 const PROMPTS_MAX: usize = 5;
@@ -85,13 +85,15 @@ impl<'a> Page<'a> {
     /// Finds a button such as "Notify me" near the heading, or after a copy of its price.
     pub(super) fn find_deferral(&self) -> Option<usize> {
         let start = self.heading()?.pieces.end;
-        let price = self.own_amounts(start..start + NEAR).next();
+        let price = self.own_amounts(start..start + NEAR_PIECES_MAX).next();
         let follows_price = |piece: usize| {
-            let mut before = self.own_amounts(piece.saturating_sub(TAIL)..piece);
+            let mut before = self.own_amounts(piece.saturating_sub(TAIL_PIECES_MAX)..piece);
             before.any(|it| price.is_none_or(|price| is_same(&it.price.money, &price.price.money)))
         };
-        let is_placed =
-            |piece| self.distance(piece) <= NEAR || (piece.abs_diff(start) <= REACH && follows_price(piece));
+        let is_placed = |piece| {
+            self.distance(piece) <= NEAR_PIECES_MAX
+                || (piece.abs_diff(start) <= REACH_PIECES_MAX && follows_price(piece))
+        };
         let near =
             self.outline.parts.iter().filter(|it| !self.layout.is_foreign(it.index) && is_placed(it.pieces.start));
         let mut buttons = near.filter(|it| defers(&self.outline, it));
@@ -115,14 +117,16 @@ impl<'a> Page<'a> {
         let piece = button.pieces.start;
         let holder = self.holder(button);
         let start = self.heading()?.pieces.end.min(piece);
-        let pieces = holder.map_or(start..piece + TAIL, |it| it.pieces.start..it.pieces.end.min(piece + TAIL));
+        let pieces = holder
+            .map_or(start..piece + TAIL_PIECES_MAX, |it| it.pieces.start..it.pieces.end.min(piece + TAIL_PIECES_MAX));
         Some(BuyBox { button: piece, state: self.state(button), pieces, is_apart: holder.is_some() })
     }
 
     /// Finds a button like "Sold out" in a box far from the heading. Near the heading, its words count by themselves.
     fn distant_refusal(&self) -> Option<&Part<'a>> {
         let start = self.heading()?.pieces.end;
-        let is_distant = |piece: usize| self.distance(piece) > NEAR && piece.abs_diff(start) <= REACH;
+        let is_distant =
+            |piece: usize| self.distance(piece) > NEAR_PIECES_MAX && piece.abs_diff(start) <= REACH_PIECES_MAX;
         let distant =
             self.outline.parts.iter().filter(|it| !self.layout.is_foreign(it.index) && is_distant(it.pieces.start));
         let mut buttons = distant.filter(|it| declines(&self.outline, it) && !self.is_in_tile(it)).take(PROMPTS_MAX);
@@ -133,7 +137,8 @@ impl<'a> Page<'a> {
     fn holder(&self, button: &Part<'_>) -> Option<&Part<'a>> {
         let piece = button.pieces.start;
         let has_amount = |part: &&Part<'_>| {
-            let pieces = part.pieces.start.max(piece.saturating_sub(NEAR))..part.pieces.end.min(piece + TAIL / 2);
+            let pieces = part.pieces.start.max(piece.saturating_sub(NEAR_PIECES_MAX))
+                ..part.pieces.end.min(piece + TAIL_PIECES_MAX / 2);
             self.own_amounts(pieces).any(|it| it.has_currency && !self.is_extra(it))
         };
         self.outline.ancestors(button.index).take_while(|it| !self.layout.holds_heading(it)).find(has_amount)
@@ -143,7 +148,7 @@ impl<'a> Page<'a> {
     fn tie(&self, button: &Part<'_>) -> Option<Tie> {
         let piece = button.pieces.start;
         let start = self.heading()?.pieces.end;
-        let is_below = (start..=start + NEAR).contains(&piece);
+        let is_below = (start..=start + NEAR_PIECES_MAX).contains(&piece);
         let leads_to_cart = || button.element.attribute("href").is_some_and(|it| CART_NAME.occur_in(it));
         let is_link = self.layout.is_linked(button.index) && !leads_to_cart();
         if is_link && self.outline.ancestors(button.index).skip(1).take(3).any(|it| self.is_other_card(it)) {
@@ -151,12 +156,12 @@ impl<'a> Page<'a> {
         }
 
         let Some(holder) = self.holder(button) else {
-            let is_in_reach = !is_link && piece.abs_diff(start) <= REACH;
+            let is_in_reach = !is_link && piece.abs_diff(start) <= REACH_PIECES_MAX;
             return if is_below { Some(Tie::BelowHeading) } else { is_in_reach.then_some(Tie::Unopposed) };
         };
 
         let controls = self.buttons.iter().copied().chain(self.deferral).filter(|it| *it >= start);
-        let end = controls.fold(start + NEAR, |end, control| end.min(control + 1));
+        let end = controls.fold(start + NEAR_PIECES_MAX, |end, control| end.min(control + 1));
         let at_heading = || self.own_amounts(start..end).filter(|it| !self.is_crossed_out(it) && !self.is_extra(it));
         let is_in_box = |amount: &VisibleAmount| {
             self.own_amounts(holder.pieces.clone()).any(|it| is_same(&it.price.money, &amount.price.money))
@@ -184,7 +189,10 @@ impl<'a> Page<'a> {
             let text = outline.lower(&only(first));
             let is_title = self.is_link(first) || outline.around(first).take(2).any(Part::is_heading);
             let is_label = PRICE.occur_in(text) || BUY.occur_in(text) || self.own_amounts(only(first)).next().is_some();
-            is_title && !is_label && !self.is_brand(&only(first)) && similarity(&word_set(text), &name) < SAME_TITLE_MIN
+            is_title
+                && !is_label
+                && !self.is_brand(&only(first))
+                && similarity(&word_set(text), &name) < TITLE_SIMILARITY_MIN
         })
     }
 

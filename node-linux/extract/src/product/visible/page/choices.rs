@@ -5,7 +5,7 @@ use std::ops::Range;
 use scraper::ElementRef;
 use symphony_model::{stock::Stock, text::Phrases};
 
-use super::{NEAR, Page, buttons::is_disabled};
+use super::{NEAR_PIECES_MAX, Page, buttons::is_disabled};
 use crate::{
     html::Attributes as _,
     product::visible::{
@@ -75,9 +75,9 @@ impl<'a> Page<'a> {
         let heading = self.heading().map_or(0, |it| it.pieces.start);
         let end = button.pieces.end + 2;
         let near = if heading < end {
-            heading.max(end.saturating_sub(NEAR))..end
+            heading.max(end.saturating_sub(NEAR_PIECES_MAX))..end
         } else {
-            button.pieces.start..heading + NEAR
+            button.pieces.start..heading + NEAR_PIECES_MAX
         };
         let is_near = |it: &Part<'_>| {
             !self.layout.is_foreign(it.index) && it.pieces.start < near.end && it.pieces.end >= near.start

@@ -2,7 +2,7 @@
 
 use symphony_model::text::Phrases;
 
-use super::{NEAR, Page};
+use super::{NEAR_PIECES_MAX, Page};
 use crate::{
     money::{StatedPrice, has_currency},
     product::{
@@ -19,13 +19,13 @@ use crate::{
 };
 
 /// Longest text that states a condition, in bytes.
-const CONDITION_MAX: usize = 50;
+const CONDITION_SIZE_MAX: usize = 50;
 
 /// Most words of a label that stands by itself.
 const LABEL_WORDS_MAX: usize = 3;
 
 /// Most pieces between an amount and a mark that belongs to it.
-const BESIDE: usize = 3;
+const BESIDE_PIECES_MAX: usize = 3;
 
 /// Alone, this is rather the English label for clothes than the French for "used".
 static AMBIGUOUS: Phrases = Phrases::new("occasion");
@@ -41,7 +41,7 @@ impl Page<'_> {
         let has_price = |it: &&VisibleAmount| is_same(&it.price.money, money);
         // A box with the title "Buy used" counts as foreign.
         let is_labelled =
-            |it: &VisibleAmount| (it.piece.saturating_sub(BESIDE)..=it.piece).any(|it| self.says_used(it));
+            |it: &VisibleAmount| (it.piece.saturating_sub(BESIDE_PIECES_MAX)..=it.piece).any(|it| self.says_used(it));
         let is_used_elsewhere = || self.amounts.iter().filter(has_price).any(is_labelled);
         let Some(offer) = &self.buy_box else { return is_used_elsewhere() };
         if !self.own_amounts(offer.pieces.clone()).any(|it| has_price(&it)) && is_used_elsewhere() {
@@ -50,12 +50,12 @@ impl Page<'_> {
 
         let start = self.heading().map_or(0, |it| it.pieces.end);
         let is_about_price = |piece: &usize| {
-            let around = piece.saturating_sub(NEAR / 2)..piece + NEAR / 2;
+            let around = piece.saturating_sub(NEAR_PIECES_MAX / 2)..piece + NEAR_PIECES_MAX / 2;
             let amounts = self.own_amounts(around).filter(|it| !self.is_crossed_out(it) && !self.is_extra(it));
             amounts.min_by_key(|it| (it.piece.abs_diff(*piece), it.piece < *piece)).is_some_and(|it| has_price(&it))
         };
-        let pieces = (start..start + BESIDE).chain(offer.pieces.start..=offer.button);
-        pieces.filter(|it| self.is_own(*it) && self.says_used(*it)).take(NEAR).any(|it| is_about_price(&it))
+        let pieces = (start..start + BESIDE_PIECES_MAX).chain(offer.pieces.start..=offer.button);
+        pieces.filter(|it| self.is_own(*it) && self.says_used(*it)).take(NEAR_PIECES_MAX).any(|it| is_about_price(&it))
     }
 
     /// Returns whether a label such as "Member price" stands beside an amount, and belongs to no other.
@@ -65,14 +65,14 @@ impl Page<'_> {
             (amount.pieces.start.saturating_sub(2)..amount.pieces.start).rfind(|it| self.says_members_price(*it));
         let below = amount.pieces.end;
         above.is_some_and(|label| !has_price(label.saturating_sub(1)..amount.pieces.start))
-            || (self.says_members_price(below) && !has_price(below..below + BESIDE))
+            || (self.says_members_price(below) && !has_price(below..below + BESIDE_PIECES_MAX))
     }
 
     /// Returns whether the product is shown as free, before an amount that belongs to something else.
     pub(crate) fn is_given_away_before(&self, amount: &VisibleAmount) -> bool {
         let outline = &self.outline;
         let start = self.heading().map_or(0, |it| it.pieces.end);
-        let Some(free) = (start..amount.pieces.start).take(5 * NEAR).find(|it| self.says_free(*it)) else {
+        let Some(free) = (start..amount.pieces.start).take(5 * NEAR_PIECES_MAX).find(|it| self.says_free(*it)) else {
             return false;
         };
         if self.own_amounts(start..free.saturating_sub(1)).any(|it| !self.is_crossed_out(it) && !self.is_extra(it)) {
@@ -80,11 +80,11 @@ impl Page<'_> {
         }
 
         // A zero without these signs is a placeholder.
-        let is_reduced = (free.saturating_sub(BESIDE)..free + BESIDE)
+        let is_reduced = (free.saturating_sub(BESIDE_PIECES_MAX)..free + BESIDE_PIECES_MAX)
             .any(|it| outline.text(&only(it)).replace(' ', "").trim_start_matches(['-', '−']) == "100%");
         let is_boundary = |it: &Part<'_>| it.is_heading() || it.tag() == "button" || self.layout.is_linked(it.index);
         let is_apart = (free + 1..amount.pieces.start).any(|piece| outline.around(piece).take(2).any(is_boundary));
-        is_reduced || (is_apart && (self.is_in_price(free) || free <= start + BESIDE))
+        is_reduced || (is_apart && (self.is_in_price(free) || free <= start + BESIDE_PIECES_MAX))
     }
 
     /// Returns whether the words of an amount make it postage, a saving or the like.
@@ -98,7 +98,7 @@ impl Page<'_> {
     fn says_used(&self, piece: usize) -> bool {
         let lower = |piece| self.outline.lower(&only(piece));
         let Some((before, after)) =
-            Some(lower(piece)).filter(|it| it.len() <= CONDITION_MAX).and_then(|it| USED.find(it))
+            Some(lower(piece)).filter(|it| it.len() <= CONDITION_SIZE_MAX).and_then(|it| USED.find(it))
         else {
             return false;
         };

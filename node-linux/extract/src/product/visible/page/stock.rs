@@ -1,11 +1,23 @@
 //! Scores each visible statement about the stock by how likely it is about the page's product.
+//!
+//! A *statement* is a text of at most 70 characters, such as "In stock", near the heading or the buy button. Distances
+//! are counted in *pieces*, the visible texts of the page.
+//!
+//! 1. A statement starts with `-ln(1 + distance / 5)` points, as an amount does. `Page::score` adds a weight for each
+//!    sign.
+//! 2. From -2 points on, it *counts*. The best statement that counts tells the stock.
+//! 3. From 0.3 points on, it is *firm*, and may contradict the page's structured data.
+//!
+//! For example, "Sold out" at a distance of 5 starts with -0.7 points. It gains 1 for having few words, and 1 for being
+//! at the heading, so with 1.3 it is firm. If a buy button works beside it, it loses 4.6, and with -3.3 it does not
+//! count.
 
 use symphony_model::{
     stock::Stock,
     text::{Phrases, fold, is_unspaced},
 };
 
-use super::{ButtonState, NEAR, Page, buttons};
+use super::{ButtonState, NEAR_PIECES_MAX, Page, buttons};
 use crate::{
     product::visible::{
         outline::{Part, only},
@@ -28,13 +40,13 @@ const CONTRADICTED: &str = "a buy button works";
 const WORDS_MAX: usize = 4;
 
 /// Longest text that states the stock, in characters.
-const CHARS_MAX: usize = 70;
+const STATEMENT_CHARS_MAX: usize = 70;
 
 /// The greatest distance of a statement from the button that buys.
-const BESIDE: usize = 10;
+const BESIDE_PIECES_MAX: usize = 10;
 
 /// The greatest distance of a sentence that explains the button, such as "This item is for pre-order only".
-const CAPTION_DISTANCE: usize = 2;
+const CAPTION_DISTANCE_PIECES: usize = 2;
 
 static STOCK_NAME: Phrases = Phrases::new("stock|instock|outofstock|availability|inventory|sold out|soldout");
 
@@ -48,7 +60,7 @@ static CHOICE_NAME: Phrases = Phrases::new("swatch*|sizes|option|size item|size 
 static BADGE_NAME: Phrases = Phrases::new("badge");
 
 /// Most elements between a statement and the link that selects its variant.
-const CHOICE_DEPTH: usize = 8;
+const CHOICE_DEPTH_MAX: usize = 8;
 
 /// What the page says about the stock of its subject.
 pub(crate) struct Statement {
@@ -104,7 +116,7 @@ impl Page<'_> {
 
     /// Returns whether the page offers a notice for when the product is back, right after a piece.
     fn offers_notice(&self, piece: usize) -> bool {
-        (piece..=piece + BESIDE / 2).any(|it| NOTIFY.occur_in(self.outline.lower(&only(it))))
+        (piece..=piece + BESIDE_PIECES_MAX / 2).any(|it| NOTIFY.occur_in(self.outline.lower(&only(it))))
     }
 
     /// Returns the statements near the heading or the buy button, the likeliest first.
@@ -112,10 +124,10 @@ impl Page<'_> {
         let nearest = || self.buttons.iter().copied().min_by_key(|it| self.distance(*it));
         let button = self.buy_box.as_ref().map(|it| it.button).or_else(nearest);
         let is_near = |piece: &usize| {
-            self.distance(*piece) <= NEAR
+            self.distance(*piece) <= NEAR_PIECES_MAX
                 || self.is_in_separate_box(*piece)
                 || self.replaces_box(*piece)
-                || button.is_some_and(|it| it.abs_diff(*piece) <= BESIDE)
+                || button.is_some_and(|it| it.abs_diff(*piece) <= BESIDE_PIECES_MAX)
         };
         let found = self.own.iter().copied().filter(is_near).filter_map(|piece| self.statement_at(piece));
         let mut statements: Vec<_> = found.map(|it| Statement { score: self.score(&it, button), ..it }).collect();
@@ -128,18 +140,19 @@ impl Page<'_> {
         let Statement { stock, piece, is_field, is_button, .. } = *statement;
         let text = self.outline.lower(&only(piece));
         let distance = self.distance(piece);
-        let is_at_button = self.is_in_separate_box(piece) || button.is_some_and(|it| it.abs_diff(piece) <= BESIDE);
+        let is_at_button =
+            self.is_in_separate_box(piece) || button.is_some_and(|it| it.abs_diff(piece) <= BESIDE_PIECES_MAX);
         let is_choice = self.is_choice(piece, stock);
         let is_link = self.outline.around(piece).next().is_some_and(|part| self.layout.is_linked(part.index));
         let is_brief = count_words(text) <= WORDS_MAX;
         let is_negative = stock != Stock::InStock;
 
-        let is_caption = button.is_some_and(|it| it.abs_diff(piece) <= CAPTION_DISTANCE);
+        let is_caption = button.is_some_and(|it| it.abs_diff(piece) <= CAPTION_DISTANCE_PIECES);
         let opens_text = || text.split(' ').next().and_then(Stock::from_statement).is_some();
 
         // A button far below "sold out" buys a substitute.
         let is_placed = is_field || self.heading().is_none_or(|it| it.pieces.start <= piece);
-        let buys_substitute = is_placed && button.is_some_and(|it| it > piece + 2 * BESIDE);
+        let buys_substitute = is_placed && button.is_some_and(|it| it > piece + 2 * BESIDE_PIECES_MAX);
         let has_button = self.can_buy && !buys_substitute;
         let is_contradicted = match stock {
             Stock::OutOfStock => has_button,
@@ -149,11 +162,11 @@ impl Page<'_> {
             Stock::InStock => false,
         };
 
-        let mut score = Score::from_distance(distance.min(NEAR));
+        let mut score = Score::from_distance(distance.min(NEAR_PIECES_MAX));
         score.add("in a field for the stock", 2.5, is_field);
         score.add("on a button", 0.5, is_button && !is_choice);
         score.add("few other words", 1.0, is_brief);
-        score.add("at the heading or the buy button", 1.0, distance <= NEAR / 3 || is_at_button);
+        score.add("at the heading or the buy button", 1.0, distance <= NEAR_PIECES_MAX / 3 || is_at_button);
         score.add(CONTRADICTED, -4.6, is_contradicted);
         score.add("a buy button agrees", 1.0, stock == Stock::InStock && self.can_buy);
         score.add("one of several choices", -4.6, is_negative && is_choice);
@@ -167,7 +180,8 @@ impl Page<'_> {
 
     /// Returns whether a piece is in the page's one field for the stock, in a column before the heading that has no button.
     fn replaces_box(&self, piece: usize) -> bool {
-        let is_before = self.heading().is_some_and(|it| (piece..piece + 2 * NEAR).contains(&it.pieces.start));
+        let is_before =
+            self.heading().is_some_and(|it| (piece..piece + 2 * NEAR_PIECES_MAX).contains(&it.pieces.start));
         let is_field = |it: &Part<'_>| it.element.attr("id").is_some_and(|id| STOCK_LABEL.strip(id) == Some(""));
         self.buy_box.is_none() && is_before && self.outline.around(piece).take(3).any(is_field)
     }
@@ -176,14 +190,15 @@ impl Page<'_> {
     fn is_of_other_seller(&self, piece: usize) -> bool {
         let Some((offer, heading)) = self.buy_box.as_ref().zip(self.heading()) else { return false };
         let between = offer.pieces.end..heading.pieces.start;
-        between.contains(&piece) && self.buttons.iter().any(|it| between.contains(it) && it.abs_diff(piece) <= BESIDE)
+        between.contains(&piece)
+            && self.buttons.iter().any(|it| between.contains(it) && it.abs_diff(piece) <= BESIDE_PIECES_MAX)
     }
 
     fn statement_at(&self, piece: usize) -> Option<Statement> {
         let outline = &self.outline;
         let text = outline.text(&only(piece));
         let lower = outline.lower(&only(piece));
-        if text.chars().nth(CHARS_MAX).is_some() || text.ends_with('?') {
+        if text.chars().nth(STATEMENT_CHARS_MAX).is_some() || text.ends_with('?') {
             return None;
         }
 
@@ -218,7 +233,7 @@ impl Page<'_> {
             it.element.attr("role") == Some("button") || (matches!(it.tag(), "button" | "a") && buttons::is_button(it))
         };
         let is_other_button = |it: &Part<'_>| is_control(it) && !it.pieces.contains(&buy_box.button);
-        buy_box.button.abs_diff(piece) <= BESIDE && self.outline.around(piece).take(3).any(is_other_button)
+        buy_box.button.abs_diff(piece) <= BESIDE_PIECES_MAX && self.outline.around(piece).take(3).any(is_other_button)
     }
 
     /// Reads "in stock" together with the rest of its line, because a denial or a count may be in another element.
@@ -244,8 +259,8 @@ impl Page<'_> {
 
     /// Returns whether a piece belongs to one of several variants, as in `<a><b>XL</b> Sold out</a>`.
     fn is_choice(&self, piece: usize, stock: Stock) -> bool {
-        let small = |it: &&Part<'_>| it.pieces.len() <= BESIDE && !self.layout.holds_heading(it);
-        self.outline.around(piece).take(CHOICE_DEPTH).take_while(small).enumerate().any(|(depth, part)| {
+        let small = |it: &&Part<'_>| it.pieces.len() <= BESIDE_PIECES_MAX && !self.layout.holds_heading(it);
+        self.outline.around(piece).take(CHOICE_DEPTH_MAX).take_while(small).enumerate().any(|(depth, part)| {
             let is_control =
                 matches!(part.tag(), "a" | "button") && (part.pieces.start..piece).any(|it| self.may_name_variant(it));
             let is_likely = (part.tag() == "li" && STOCK_LABEL.strip(self.outline.lower(&part.pieces)).is_none())

@@ -1,9 +1,9 @@
 //! Corrects the scores of amounts by their relations to the buy box, to the selected variant and to each other.
 
-use super::{Candidate, OTHER_OFFER_PENALTY, PriceCandidates, REDUCTION, likeliest, score_amount};
+use super::{Candidate, OTHER_OFFER_PENALTY, PriceCandidates, REDUCTION_RATIOS, likeliest, score_amount};
 use crate::product::{
     entry::{is_same, may_share_currency},
-    visible::page::{NEAR, Page},
+    visible::page::{NEAR_PIECES_MAX, Page},
 };
 
 /// Most amounts with a condition whose copies are looked for.
@@ -67,7 +67,7 @@ fn imply_condition(candidates: &mut [Candidate<'_>]) {
 
 /// "€24" at the heading has a condition if "Members: €24" and "Regular price: €30" follow.
 fn copy_conditions(page: &Page<'_>, candidates: &mut [Candidate<'_>]) {
-    let is_near = |it: &Candidate<'_>| it.distance <= NEAR || page.is_in_separate_box(it.amount.piece);
+    let is_near = |it: &Candidate<'_>| it.distance <= NEAR_PIECES_MAX || page.is_in_separate_box(it.amount.piece);
     let has_ordinary =
         |special: &&Candidate<'_>| candidates.iter().any(|it| it.is_ordinary && is_near(it) && is_dearer(it, special));
     let specials = candidates.iter().filter(|it| (it.is_restricted || it.is_used) && is_near(it)).take(CONDITIONS_MAX);
@@ -90,7 +90,7 @@ fn promote_price_of_box<'a>(page: &'a Page<'_>, candidates: &mut [Candidate<'a>]
         .enumerate()
         .filter(|(_, it)| is_in_box(it))
         .min_by_key(|(_, it)| (!it.is_named, it.is_regular));
-    let Some((position, price)) = first.filter(|(_, it)| it.distance > NEAR / 3) else { return };
+    let Some((position, price)) = first.filter(|(_, it)| it.distance > NEAR_PIECES_MAX / 3) else { return };
 
     let is_opposed = clear().next().is_some() && !clear().any(|it| is_same(it.money(), price.money()));
     let has_sale = candidates.iter().any(|it| it.undercuts(price));
@@ -109,5 +109,5 @@ fn original<'c, 'a>(candidates: &'c [Candidate<'a>], conversion: &Candidate<'_>)
 }
 
 fn is_dearer(ordinary: &Candidate<'_>, special: &Candidate<'_>) -> bool {
-    !ordinary.is_denied && REDUCTION.contains(&(special.money().value() / ordinary.money().value()))
+    !ordinary.is_denied && REDUCTION_RATIOS.contains(&(special.money().value() / ordinary.money().value()))
 }
