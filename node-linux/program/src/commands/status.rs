@@ -1,5 +1,6 @@
 //! `symphony status`: leader, members, pipeline and problems on one screen.
 
+mod causes;
 mod start;
 
 use std::{fmt::Write as _, io, process::ExitCode, time::Duration};
@@ -15,6 +16,7 @@ use symphony_config::{Config, Sources};
 use symphony_model::pipeline::{PipelineReport, StageName, StageState};
 use symphony_protocols::{http::ClientError, unix_time::now_ms};
 
+use self::causes::Causes;
 use super::{
     manager::{RequestError, explain, format_time, print_response, with_config},
     node_target::{NodeTarget, first_reachable},
@@ -185,27 +187,36 @@ fn text(report: &StatusReport) -> String {
     }
     let _ = write!(text, "\n{}", table::format(head, members.iter().map(row)));
 
-    let notes = members.iter().flat_map(|member| {
-        let alarms = member.alarms.iter().map(|alarm| Cell::styled(alarm, BAD));
-        let problems = member.job_problems().into_iter().map(|problem| Cell::styled(problem, WARNING));
-        let notes = alarms.chain(problems).chain(member.error.iter().map(Cell::plain));
-        notes.map(|note| format!("Node {}: {note}\n", member.id))
-    });
-    let warnings = report.cluster.warnings.iter().chain(&report.disagreements);
-    let warnings = warnings.map(|text| format!("Warning: {}\n", Cell::styled(text, WARNING)));
-    let notes: String = notes.chain(warnings).collect();
+    // A problem keeps its cause, because its remedy stands beside it.
+    let mut causes = Causes::default();
+    for problem in report.problems.iter().flat_map(|problems| &problems.entries) {
+        causes.once(&problem.cause, format!("see {:?} below", problem.title));
+    }
+
+    let mut notes: String = members.iter().map(|member| member_notes(member, &mut causes)).collect();
+    for warning in report.cluster.warnings.iter().chain(&report.disagreements) {
+        let _ = writeln!(notes, "Warning: {}", Cell::styled(warning, WARNING));
+    }
     if !notes.is_empty() {
         let _ = write!(text, "\n{notes}");
     }
 
     if let Some(pipeline) = &report.pipeline {
-        let _ = write!(text, "\n{}", pipeline_text(pipeline));
+        let _ = write!(text, "\n{}", pipeline_text(pipeline, &mut causes));
     }
     if let Some(error) = &report.pipeline_error {
         let _ = writeln!(text, "\nPipeline {}", Cell::styled(error, BAD));
     }
     text.extend(report.problems.as_ref().map(problems_text));
     text
+}
+
+/// Returns a line for each alarm and each other trouble of a member.
+fn member_notes(member: &MemberReport, causes: &mut Causes) -> String {
+    let alarms = member.alarms.iter().map(|alarm| Cell::styled(causes.alarm_once(alarm, member.id), BAD));
+    let problems = member.job_problems().into_iter().map(|problem| Cell::styled(problem, WARNING));
+    let notes = alarms.chain(problems).chain(member.error.iter().map(Cell::plain));
+    notes.map(|note| format!("Node {}: {note}\n", member.id)).collect()
 }
 
 fn problems_text(ProblemList { total, entries }: &ProblemList) -> String {
@@ -225,7 +236,7 @@ fn problems_text(ProblemList { total, entries }: &ProblemList) -> String {
     text
 }
 
-fn pipeline_text(report: &PipelineReport) -> String {
+fn pipeline_text(report: &PipelineReport, causes: &mut Causes) -> String {
     let figure = |figure: Option<u64>| figure.map_or_else(|| Cell::styled("?", WARNING), Cell::plain);
     let waiting = figure(report.stage(StageName::Queue).and_then(|stage| stage.backlog));
     let rate = figure(report.stage(StageName::Leader).and_then(|stage| stage.per_minute));
@@ -235,9 +246,12 @@ fn pipeline_text(report: &PipelineReport) -> String {
             other => figure(other),
         }
     });
-    let failures: Vec<_> = report.failures().map(|(name, why)| format!("{}: {}", name.as_str(), why.reason)).collect();
-    let unknown = report.stages.iter().filter(|stage| stage.state == StageState::Unknown);
-    let unknown: Vec<_> = unknown.map(|stage| stage.name.as_str()).collect();
+    let failures: Vec<_> = report
+        .failures()
+        .map(|(stage, why)| (stage.as_str(), why))
+        .map(|(stage, why)| format!("{stage}: {}", causes.once(&why.reason, format!("as for {stage}"))))
+        .collect();
+    let unknown = unreported_stages(report);
     let failed = match (failures.is_empty(), unknown.is_empty()) {
         (false, _) => Cell::styled(failures.join("; "), BAD),
         (true, false) => Cell::styled(format_args!("nothing known; no report on {}", unknown.join(", ")), WARNING),
@@ -248,6 +262,15 @@ fn pipeline_text(report: &PipelineReport) -> String {
          Dead     letters {letters}, files {files}, mails {mails}\n\
          Failed   {failed}\n"
     )
+}
+
+/// Returns the names of the stages that should have a state, and have none.
+fn unreported_stages(report: &PipelineReport) -> Vec<&'static str> {
+    // A manager that answers knows the state of its FTP server and its mail server, unless it has none.
+    let has_manager = report.stage(StageName::Manager).is_some_and(|stage| stage.state == StageState::Working);
+    let is_unused = |name| has_manager && matches!(name, StageName::Files | StageName::Mails);
+    let unknown = report.stages.iter().filter(|stage| stage.state == StageState::Unknown && !is_unused(stage.name));
+    unknown.map(|stage| stage.name.as_str()).collect()
 }
 
 fn leader_text(report: &ClusterReport) -> String {
@@ -285,7 +308,8 @@ fn row(member: &MemberReport) -> [Cell; 10] {
     };
     [
         Cell::plain(member.id),
-        Cell::optional(member.address.as_ref()),
+        // The only node of `serve` lets the system choose its port, because it has no peer.
+        Cell::optional(member.address.as_ref().filter(|address| !address.ends_with(":0"))),
         role,
         match member.program.as_ref().map(|program| program.state) {
             Some(state @ ProgramState::Running) => Cell::styled(state, GOOD),
@@ -306,4 +330,60 @@ fn row(member: &MemberReport) -> [Cell; 10] {
             count => Cell::styled(count, BAD),
         },
     ]
+}
+
+#[cfg(test)]
+mod tests {
+    use symphony_model::pipeline::Stage;
+
+    use super::*;
+
+    const CAUSE: &str = "the database is unavailable: connection refused";
+
+    /// Returns the status of three nodes whose database is down.
+    fn without_database() -> StatusReport {
+        let alarm = format!("database: {CAUSE}");
+        let member = |id: u16| json!({"id": id, "kind": "voter", "priority": 0, "state": "follower", "paused": false, "alarms": [alarm]});
+        let cluster = json!({"node": 1, "at_ms": 0, "term": 1, "members": [member(1), member(2), member(3)]});
+        StatusReport {
+            cluster: serde_json::from_value(cluster).unwrap(),
+            pipeline: Some(PipelineReport { stages: vec![Stage::new(StageName::Database).failed(CAUSE, "start it")] }),
+            pipeline_error: None,
+            disagreements: Vec::new(),
+            problems: None,
+        }
+    }
+
+    #[test]
+    fn a_cause_stands_once_beside_its_remedy() {
+        let problem =
+            json!({"kind": "", "title": "Database", "cause": CAUSE, "remedy": "start it", "page": "", "count": 1});
+        let problems = serde_json::from_value(json!({"total": 1, "entries": [problem]})).unwrap();
+        let text = text(&StatusReport { problems, ..without_database() });
+
+        assert_eq!(text.matches(CAUSE).count(), 1, "{text}");
+        assert!(text.contains(&format!("Database: {CAUSE}\n    start it")), "{text}");
+        assert!(text.contains("Node 3: database: see \"Database\" below"), "{text}");
+    }
+
+    #[test]
+    fn a_cause_that_is_no_problem_yet_stands_at_its_first_node() {
+        let mut report = without_database();
+        report.cluster.members[2].alarms.push("its disk is full".into());
+        let text = text(&report);
+
+        assert_eq!(text.matches(CAUSE).count(), 1, "{text}");
+        assert!(text.contains("Node 3: database: as for node 1\nNode 3: its disk is full"), "{text}");
+        assert!(text.contains("Failed   database: as for node 1"), "{text}");
+    }
+
+    #[test]
+    fn a_server_that_is_not_used_lacks_no_report() {
+        let unknown = |name| Stage::new(name).unknown("why", "how");
+        let unreported =
+            |manager| unreported_stages(&PipelineReport { stages: vec![manager, unknown(StageName::Mails)] });
+
+        assert_eq!(unreported(Stage::new(StageName::Manager)), [""; 0]);
+        assert_eq!(unreported(unknown(StageName::Manager)), ["manager", "mails"]);
+    }
 }
