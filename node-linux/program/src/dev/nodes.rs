@@ -16,6 +16,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use super::plan::{HeldPorts, PlannedNode};
+use crate::first_port;
 
 /// An error while starting or stopping a node.
 #[derive(Debug, Error)]
