@@ -103,6 +103,13 @@ impl RoundMember<'_> {
         // long import would otherwise defer all alerts of its shop.
         let Some(result) = self.result else { return lacks_result };
 
+        // A check that a user has asked for is always awaited. Example: they press "Check now" for two products while the
+        // alert of the round before still waits. That alert must not leave with one new result and without the other.
+        let is_asked_for = self.schedule.served_at_ms != Some(self.wanted_at_ms);
+        if result.started_at_ms < self.wanted_at_ms && (is_asked_for || lacks_result) {
+            return true;
+        }
+
         // Each product is awaited once. Otherwise, short intervals would never let a round end.
         if result.started_at_ms >= since_ms {
             return false;
@@ -116,7 +123,6 @@ impl RoundMember<'_> {
             return false;
         }
 
-        let is_asked_for = self.schedule.served_at_ms != Some(self.wanted_at_ms);
         let is_due = self.schedule.due_at_ms.is_some_and(|at_ms| at_ms <= now_ms + DUE_WITHIN_MS);
         is_asked_for || is_due
     }
@@ -203,6 +209,30 @@ mod tests {
     #[test]
     fn an_alert_waits_for_at_most_half_an_hour() {
         assert_eq!(Shop { products: 50, pace_ms: 60 * SECOND, ..SHOP }.release_s(), 1801);
+    }
+
+    #[test]
+    fn a_check_that_is_asked_for_during_the_wait_is_awaited_too() {
+        // An alert waits since second 1. The product's check of that round began at second 2, and a user asks at second 4.
+        let waits = |served_s: i64, ended_run_s: i64, result_s: i64| {
+            let schedule = SiteSchedule {
+                served_at_ms: Some(served_s * SECOND),
+                ended_run_ms: Some(ended_run_s * SECOND),
+                ..SiteSchedule::default()
+            };
+            let result = ResultTimes { started_at_ms: result_s * SECOND, arrived_at_ms: (result_s + 1) * SECOND };
+            let member = RoundMember {
+                schedule: &schedule,
+                wanted_at_ms: 4 * SECOND,
+                started_at_ms: None,
+                result: Some(result),
+            };
+            goes_on(&[member], SECOND, 7 * SECOND)
+        };
+
+        assert!(waits(0, 2, 2), "the check has not ended");
+        assert!(waits(4, 5, 2), "its result is in the queue");
+        assert!(!waits(4, 5, 5), "its result has arrived");
     }
 
     #[test]
