@@ -119,6 +119,11 @@ impl Frame {
         self.leadership.is_some() || !matches!(entry.section, Section::Cluster | Section::Pipeline)
     }
 
+    /// Returns whether a main entry makes way on a phone. Five entries fit there, and a cluster has seven.
+    fn is_under_more_on_phone(&self, entry: &MenuEntry) -> bool {
+        self.leadership.is_some() && matches!(entry.section, Section::Compare | Section::Settings)
+    }
+
     /// Returns whether an entry belongs under "More".
     fn offers(&self, entry: &MenuEntry) -> bool {
         match entry.section {
@@ -171,10 +176,18 @@ fn menu(frame: &Frame) -> Markup {
     html! {
         nav aria-label="Main" {
             (link(frame, &frame.start()))
-            @for entry in MAIN_ENTRIES.iter().filter(|entry| frame.shows(entry)) { (link(frame, entry)) }
+            @for entry in MAIN_ENTRIES.iter().filter(|entry| frame.shows(entry)) {
+                @if frame.is_under_more_on_phone(entry) { span.not-on-phone { (link(frame, entry)) } }
+                @else { (link(frame, entry)) }
+            }
             details {
                 summary.current[is_under_more] { "More" }
-                div { @for entry in more { (link(frame, entry)) } }
+                div {
+                    @for entry in MAIN_ENTRIES.iter().filter(|entry| frame.is_under_more_on_phone(entry)) {
+                        span.only-on-phone { (link(frame, entry)) }
+                    }
+                    @for entry in more { (link(frame, entry)) }
+                }
             }
         }
     }
