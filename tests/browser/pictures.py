@@ -4,11 +4,14 @@ The scenes are tracker, watchlist, sensor, cluster and simulator; by default all
 It runs target/debug/symphony, or $SYMPHONY.
 """
 
+import re
 import shutil
+import sqlite3
 import subprocess
 import sys
 import tempfile
 import time
+from contextlib import closing
 from pathlib import Path
 
 from pages import track_reloads
@@ -52,10 +55,31 @@ def tracker(page: Page) -> None:
         save(page, "add.png", whole=True)
 
 
+def spread_over_weeks(database_file: Path, began_ms: int) -> None:
+    """Stretches the products' histories, so that the seconds since `began_ms` become ten weeks."""
+    now_ms = int(time.time() * 1000)
+    factor = 70 * 24 * 3_600_000 // (now_ms - began_ms)
+
+    def stretched(found: re.Match[str]) -> str:
+        age_ms = now_ms - int(found[0])
+        return str(now_ms - age_ms * factor) if age_ms > 0 else found[0]
+
+    with closing(sqlite3.connect(database_file, timeout=DEADLINE)) as database, database:
+        # The guard admits only the writes of the leader.
+        database.execute("PRAGMA foreign_keys = ON")
+        database.execute("INSERT INTO token (term, holder) SELECT term, holder FROM fence WHERE resource = 'leader'")
+        for name, *columns in database.execute("SELECT name, summary, history FROM tracked_products").fetchall():
+            texts = [re.sub(r'(?<=_ms":)\d{13}\b', stretched, text) for text in columns]
+            database.execute("UPDATE tracked_products SET summary = ?, history = ? WHERE name = ?", [*texts, name])
+        database.execute("DELETE FROM token")
+
+
 def watchlist(page: Page) -> None:
     """Shows invented products after some changes of their prices."""
     track_reloads(page)
+    began_ms = int(time.time() * 1000)
     with thirty_products(quiet_rounds=9) as tracked:
+        spread_over_weeks(next(tracked.serve.folder.rglob("symphony.db")), began_ms)
         page.goto(tracked.serve.link)
         choose_password(page)
         page.wait_for_load_state("networkidle")
@@ -85,10 +109,8 @@ def cluster(page: Page) -> None:
         wait_for("the second run", lambda: "run 2 over" in output.read_text(), seconds=3 * DEADLINE)
         wait_for("changed prices", lambda: len(get(f"{dev.manager}/v1/changes?kind=changed").json()["rows"]) >= 10)
 
-        page.goto(f"{dev.manager}/app/")
-        save(page, "items.png")
-        page.goto(f"{dev.manager}/app/changes")
-        save(page, "changes.png")
+        page.goto(f"{dev.manager}/app/pipeline")
+        save(page, "pipeline.png", whole=True)
         page.goto(f"{dev.manager}/app/compare")
         save(page, "compare.png", whole=True)
 
