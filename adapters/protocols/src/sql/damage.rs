@@ -14,6 +14,7 @@ const REMEDY_SQLITE: &str = "stop Symphony, and restore a backup with `symphony 
 const REMEDY_POSTGRES: &str = "repair it, or restore a backup into an empty database with `symphony restore FILE`";
 
 /// Time for which a report of PostgreSQL counts. Unlike a SQLite file, a server can be repaired while it is in use.
+/// A report of SQLite counts until the process restarts.
 const REPORT_LIFETIME: Duration = Duration::from_secs(300);
 
 /// The latest report of damage.

@@ -40,7 +40,8 @@ const STALLS_MAX: u8 = 2;
 const STANDBY_INTERVAL: Duration = Duration::from_millis(500);
 /// Time between polls of a queue that seems idle, and between attempts at the lock.
 const SHORT_INTERVAL: Duration = Duration::from_millis(100);
-/// Time for which a queue must seem idle before that is believed. A message ends the wait.
+/// Time for which a manager stands by at a queue that shows no consumer and no message. A queue that is busy, or elects its
+/// leader, looks the same although it may have a consumer. A message ends the wait.
 const IDLE_TIME: Duration = Duration::from_secs(10);
 /// Backoff after an error of the broker.
 const ERROR_BACKOFF_MIN: Duration = Duration::from_millis(100);

@@ -1,4 +1,4 @@
-//! Chooses the decimal separator of a column. `docs/list-columns.md` shows the order of [`choose`].
+//! Chooses the decimal separator of a column.
 //!
 //! A cell such as `4,5` *shows* its separator. A cell such as `1.250` is *ambiguous*, and its point is its *mark*.
 //!
