@@ -9,16 +9,13 @@ STRING = re.compile(r'"[^"\n]*"')
 HIDDEN_MODULE = re.compile(r"#\[doc\(hidden\)\]\s*(?:#.*\s*)*pub mod (\w+)")
 
 
-def leave_out(source: Path, tests: list[Target], skipped: set[str]) -> list[Target]:
-    """Returns the tests that remain, and empties their private modules. `source` must be a copy of the release.
-
-    `skipped` names further files, such as one that calls a hidden method, or needs a crate that today's tests lack.
-    """
+def leave_out(source: Path, tests: list[Target]) -> list[Target]:
+    """Returns the tests that remain, and empties their private modules. `source` must be a copy of the release."""
     private = private_paths(source)
 
     def is_private_file(file: Path) -> bool:
         code = STRING.sub("", file.read_text())
-        return str(file.relative_to(source)) in skipped or private.search(code) is not None
+        return private.search(code) is not None
 
     def is_private(module: Path) -> bool:
         return any(map(is_private_file, files_of(module)))
