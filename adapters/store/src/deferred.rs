@@ -91,7 +91,7 @@ impl Store {
         sites.retain(|site| !products.sites.contains_key(*site));
         if !sites.is_empty() {
             let runs = runs::read_many(&mut self.session().await?, &sites).await?;
-            sites.retain(|site| runs.get(*site).is_none_or(|runs| !runs.has_first_run()));
+            sites.retain(|site| runs.get(*site).is_none_or(|runs| !runs.is_in_first_run()));
         }
         Ok(sites)
     }

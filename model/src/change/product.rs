@@ -1,7 +1,10 @@
 //! Decides which items are offers of one product.
 //!
-//! A user's choice comes first, then a [global](gtin::is_global) GTIN, then the brand with the manufacturer's number. An
-//! item with only the last joins those that also have a GTIN, unless their GTINs differ: sizes often share that number.
+//! Offers with the same key are one product. An offer's key is the first that it has of: a user's choice, a
+//! [global](gtin::is_global) GTIN, and the *MPN*, which here is the brand with the manufacturer's part number.
+//!
+//! An offer with both a GTIN and an MPN *links* them. If shop A lists GTIN 1 with "acme x7", and shop B only "acme x7", then
+//! B's offer joins GTIN 1. If shop C lists GTIN 2 with "acme x7" too, that link is void, because sizes often share an MPN.
 
 use std::collections::HashMap;
 
@@ -14,7 +17,7 @@ use crate::{
     text::{fnv, fold},
 };
 
-/// Names of fields, without spaces and signs, the best first.
+/// Names of the fields with a brand, without spaces and signs, the best first.
 const BRAND_FIELDS: [&str; 12] = [
     "brand",
     "brandname",
@@ -29,6 +32,8 @@ const BRAND_FIELDS: [&str; 12] = [
     "fabricant",
     "fabricante",
 ];
+
+/// The same for the manufacturer's part number.
 const NUMBER_FIELDS: [&str; 14] = [
     "mpn",
     "manufacturerpartnumber",
@@ -46,7 +51,7 @@ const NUMBER_FIELDS: [&str; 14] = [
     "referenciafabricante",
 ];
 
-/// What lists write for a product without a brand, and the legal forms that only some add to a name.
+/// What lists write for a product without a brand.
 const NO_BRANDS: [&str; 18] = [
     "diverse",
     "doesnotapply",
@@ -67,6 +72,8 @@ const NO_BRANDS: [&str; 18] = [
     "unknown",
     "various",
 ];
+
+/// The legal forms that only some lists add to a brand.
 const LEGAL_FORMS: [&str; 9] = ["ag", "bv", "co", "corp", "gmbh", "inc", "kg", "llc", "ltd"];
 
 /// Longest brand and number together, in bytes. They are a part of an index.
@@ -83,15 +90,15 @@ pub struct Numbers {
     pub mpn: Option<String>,
 }
 
-/// Hashes of the [`Numbers`] that count.
+/// The key and the link of an offer as hashes, so that a table of all offers is small.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Marks {
     key: u64,
-    /// Of a manufacturer's number that leads to this key; 0 if there is none.
+    /// The hash of the MPN that is linked to this key; 0 if there is none.
     link: u64,
 }
 
-/// Tells the product of some marks.
+/// The links of a set of offers. It finds the product of each of them.
 #[derive(Debug, Default)]
 pub struct Matching {
     /// The GTIN of each manufacturer's number; none if it has several.
@@ -116,6 +123,7 @@ impl Numbers {
 
     /// Returns the marks of the item with this id. Without a key, it is a product of its own.
     pub fn marks(&self, item_id: &str) -> Marks {
+        // The hash of an id is inverted, so that an id which reads like a GTIN does not match that GTIN.
         let key = self.key().map_or_else(|| !fnv(item_id.as_bytes()), |key| fnv(key.as_bytes()));
         Marks { key, link: self.link().map_or(0, |link| fnv(link.as_bytes())) }
     }
@@ -136,7 +144,10 @@ impl FromIterator<Marks> for Matching {
     fn from_iter<I: IntoIterator<Item = Marks>>(all: I) -> Self {
         let mut links = HashMap::new();
         for Marks { key, link } in all.into_iter().filter(|marks| marks.link != 0) {
-            links.entry(link).or_insert(Some(key)).take_if(|known| *known != key);
+            let gtin = links.entry(link).or_insert(Some(key));
+            if *gtin != Some(key) {
+                *gtin = None;
+            }
         }
         Self { links }
     }

@@ -2,6 +2,9 @@
 //!
 //! The order of a comparison depends on the sources that a user chooses, so no index of the database has it. This table
 //! has 64 bytes for each offer, and one pass over it ranks all products.
+//!
+//! Products are ranked by their *gap*: how far one source's price is above its best rival's. Own prices of €110 and €95
+//! against rivals of €100 give gaps of +10 % and -5 %. The largest gap comes first, and products without a gap come last.
 
 use std::collections::{HashMap, HashSet};
 
@@ -18,7 +21,7 @@ use crate::{
     text::fnv,
 };
 
-/// The place of a product in a comparison, the first one lowest: its rank, and the product.
+/// What a comparison is sorted by: a number from the gap, and then the product. The lowest position comes first.
 pub type Position = (i64, u64);
 
 /// The id of an item if that has 32 hexadecimal digits, and else a hash of it.
@@ -51,7 +54,7 @@ struct Seller {
     shop: String,
 }
 
-/// Where the entries stand in one comparison.
+/// The column of each seller in one comparison, and the offers that could not be read.
 struct Places {
     /// By the number of the seller; none if it is not compared.
     of_sellers: Vec<Option<Place>>,
@@ -99,10 +102,13 @@ impl OfferTable {
             if changed.binary_search_by_key(&u128::from_ne_bytes(entry.id), |id| u128::from_ne_bytes(*id)).is_err() {
                 return true;
             }
-            // A new price keeps its place.
+            // An offer that still belongs to the same product is changed in place, so a new price needs no sorting.
             let has_same_marks = present.get(&entry.id).is_some_and(|new| new.marks == entry.marks);
-            let new = has_same_marks.then(|| present.remove(&entry.id)).flatten();
-            new.map(|new| *entry = Entry { product: entry.product, ..new }).is_some()
+            if has_same_marks && let Some(new) = present.remove(&entry.id) {
+                *entry = Entry { product: entry.product, ..new };
+                return true;
+            }
+            false
         });
         self.is_unsorted |= self.entries.len() < before || !present.is_empty();
         self.entries.extend(present.into_values());
@@ -118,18 +124,20 @@ impl OfferTable {
         for offers in self.entries.chunk_by(|one, other| one.product == other.product) {
             fill(&mut best, offers, &places);
             let (Some(first), Some(entry)) = (best.first(), offers.first()) else { continue };
-            let share =
-                quotes::compared(&best, columns).map(|(own, rival)| share(own.quote.micros, rival.quote.micros));
-            let is_undercut = columns.has_mine() && share > Some(0);
+            let gap = quotes::compared(&best, columns).map(|(own, rival)| gap(own.quote.micros, rival.quote.micros));
+            let is_undercut = columns.has_mine() && gap.is_some_and(|gap| gap > 0);
             let is_matched = best.iter().any(|bid| bid.source != first.source);
             if (selection.undercut && !is_undercut) || !(is_matched || selection.unmatched) {
                 continue;
             }
             ranking.total += 1;
             ranking.undercut += u64::from(is_undercut);
-            let position =
-                (share.map_or(i64::MAX, |share| if selection.ascending { share } else { -share }), entry.product);
-            ranking.positions.extend(Some(position).filter(|position| Some(*position) > after));
+
+            let rank = gap.map_or(i64::MAX, |gap| if selection.ascending { gap } else { -gap });
+            let position = (rank, entry.product);
+            if after.is_none_or(|after| position > after) {
+                ranking.positions.push(position);
+            }
         }
         if ranking.positions.len() > limit {
             ranking.positions.select_nth_unstable(limit);
@@ -192,18 +200,20 @@ impl OfferTable {
 /// Sets `best` to the best bids among the offers of one product.
 fn fill(best: &mut Vec<Bid>, offers: &[Entry], places: &Places) {
     best.clear();
-    let bid = |(place, entry): (usize, &Entry)| {
+    let bid = |(index, entry): (usize, &Entry)| {
         let Place { column, is_stale } = (*places.of_sellers.get(entry.seller as usize)?)?;
         let quote = entry.quote.stale_if(is_stale || places.unread.contains(&entry.id));
-        Some(Bid { quote, source: column, offer: place })
+        Some(Bid { quote, source: column, offer: index })
     };
     best.extend(offers.iter().enumerate().filter_map(bid));
     quotes::keep_best(best);
 }
 
-/// Returns by how many billionths a price is above another, which is above zero. The least difference keeps its sign.
-fn share(own: i64, rival: i64) -> i64 {
-    (((own - rival) as f64 / rival as f64 * 1e9).min(1e18) as i64).saturating_add((own - rival).signum())
+/// Returns by how many billionths the price `own` is above `rival`, which must be above zero.
+fn gap(own: i64, rival: i64) -> i64 {
+    let billionths = ((own - rival) as f64 / rival as f64 * 1e9).min(1e18) as i64;
+    // A tiny difference would be rounded to 0, and count as an equal price.
+    billionths.saturating_add((own - rival).signum())
 }
 
 fn is_hexadecimal(id: &str) -> bool {

@@ -1,4 +1,15 @@
 //! Decides what a message about a run means for its site.
+//!
+//! A run is known by its start, which the scraper's clock gives. Messages may come late or twice, so only a run with a later
+//! start replaces the stored one. But a start that a wrong clock has put into the future must not block all later runs.
+//! Suppose that the database's clock shows 12:00:
+//!
+//! | stored start | stored at | new start | result |
+//! |---|---|---|---|
+//! | 11:00 | 11:00 | 11:59 | accepted: it is later |
+//! | 11:00 | 11:00 | 10:00 | refused: a late message |
+//! | 15:00 | 11:00 | 11:59 | accepted: the scraper's clock was ahead, and this run began after the other was stored |
+//! | 15:00 | 15:00 | 11:59 | accepted: both clocks were set back |
 
 use serde::Deserialize;
 
@@ -55,24 +66,28 @@ impl SiteRuns {
 
     /// Returns the start for a run that the leader itself begins now. [`Self::started`] accepts it.
     pub fn next_start_ms(&self, now_ms: i64) -> i64 {
-        let refused_ms = if !is_far_ahead(self.started_at_ms, now_ms) {
-            self.started_at_ms
+        let just_after = |at_ms: i64| now_ms.max(at_ms.saturating_add(1));
+        if !is_far_ahead(self.started_at_ms, now_ms) {
+            // The usual case. A start that is a few minutes ahead is simply overtaken.
+            just_after(self.started_at_ms)
         } else if is_ahead(self.stored_at_ms, now_ms) {
-            i64::MIN
+            // The database's clock was set back, so neither stored time counts.
+            now_ms
         } else {
-            self.stored_at_ms
-        };
-        now_ms.max(refused_ms.saturating_add(1))
+            // Only the scraper's clock was ahead.
+            just_after(self.stored_at_ms)
+        }
     }
 
-    /// Returns the time after which a run must start to count as the latest.
+    /// Returns the time after which a scraper must start its run, so that it counts as the latest.
     pub fn refuses_up_to(&self, now_ms: i64) -> i64 {
         if is_ahead(self.started_at_ms, now_ms) { self.stored_at_ms } else { self.started_at_ms }
     }
 
     /// Returns the state after the end of a run; none if that is known, or a later run has ended.
     pub fn finished(&self, started_at_ms: i64, result: &RunResult, now_ms: i64) -> Option<Self> {
-        // The run before may have had a clock that was ahead.
+        // A stored result of this run or a later one stays. One from beyond the latest start has come from a clock that was
+        // ahead, and gives way.
         let is_as_late = |ms| ms == started_at_ms || (started_at_ms..=self.started_at_ms).contains(&ms);
         let due_at_ms = self.summary_due_at_ms.unwrap_or(i64::MAX).min(now_ms + Self::STRAGGLERS_MS);
         (!self.result_started_at_ms.is_some_and(is_as_late)).then(|| Self {
@@ -92,8 +107,8 @@ impl SiteRuns {
         result.unread.iter().take(super::RunMessage::GONE_MAX).filter(is_new).collect()
     }
 
-    /// Returns whether the site has its first run. Alerts about new items wait for its summary.
-    pub fn has_first_run(&self) -> bool {
+    /// Returns whether the site is in its first run. Alerts about new items wait for its summary.
+    pub fn is_in_first_run(&self) -> bool {
         !self.is_known && self.summary_due_at_ms.is_some()
     }
 
@@ -159,11 +174,11 @@ mod tests {
     #[test]
     fn a_result_is_taken_once_and_hurries_the_summary() {
         let first = SiteRuns::started(None, 900, 1_000).unwrap();
-        assert!(first.has_first_run() && first.running_since_ms() == Some(900));
+        assert!(first.is_in_first_run() && first.running_since_ms() == Some(900));
         let ended = first.finished(900, &RunResult::default(), 2_000).unwrap();
         assert_eq!((ended.summary_due_at_ms, ended.running_since_ms()), (Some(12_000), None));
         assert_eq!([900, 800].map(|at_ms| ended.finished(at_ms, &RunResult::default(), 3_000)), [None, None]);
         let known = SiteRuns { is_known: true, summary_due_at_ms: None, ..ended };
-        assert!(!SiteRuns::started(Some(known), 5_000, 5_000).unwrap().has_first_run());
+        assert!(!SiteRuns::started(Some(known), 5_000, 5_000).unwrap().is_in_first_run());
     }
 }

@@ -66,7 +66,9 @@ pub(crate) async fn run(options: &DevOptions, config: Config, shutdown: Cancella
     let watch = data_folder::Watch::start(&options.data, urls.each_ref())?;
     let result = tokio::select! {
         () = shutdown.cancelled() => if options.once { Err(LaunchError::Partial("it was stopped".into())) } else { Ok(()) },
+        // `Launcher::stop` reports the lost folder.
         () = watch.until_lost() => Ok(()),
+        // Without `--once`, this never ends.
         passed = once::pass(&pipeline, started, options) => passed,
         result = launcher.first_exit() => result,
     };
@@ -97,7 +99,7 @@ struct Pipeline {
 
 /// Opens the queue and the database, and starts every role.
 async fn start(plan: Plan) -> Result<(Launcher, Pipeline), LaunchError> {
-    // The parts talk over loopback without encryption. Sites may be on other machines.
+    // TLS is only for sites and servers on other machines. The parts talk over loopback without encryption.
     let tls = plan.config.tls.client().map_err(ServiceError::from)?;
     listen::watch_certificates(&tls);
 

@@ -124,6 +124,7 @@ impl<D: Driver> Driver for Device<'_, D> {
         self.flush(context, now);
 
         self.outbox.borrow_mut().register(context.waker());
+        // Polling a timer once schedules a wake-up at its time, even though the timer is dropped.
         if let Some(time) = self.cache.next_request(now)
             && pin!(Timer::at(time)).poll(context).is_ready()
         {

@@ -84,7 +84,7 @@ impl Pool {
         Arc::new(Self { connector, turns, slots, state: Mutex::default(), returned: Notify::new(), closed })
     }
 
-    /// Returns a connection. One to a server has just answered.
+    /// Returns a connection. With PostgreSQL, the server has just answered on it.
     pub(super) async fn acquire(self: &Arc<Self>) -> Result<Pooled, DatabaseError> {
         let mut failure = None;
         let acquire = async {
@@ -179,7 +179,8 @@ impl Pool {
     fn take_back(&self, open: Open, is_reusable: bool) {
         let mut state = self.lock();
         state.busy -= 1;
-        // Connections to a file stay. Under root, SQLite sets the owner of its log for each new one, which wakes the disk.
+        // SQLite's connections never expire, because opening one can wake a sleeping disk: under root, SQLite then sets the
+        // owner of its log file.
         let has_passed = |since: Instant, limit| !self.connector.is_sqlite() && since.elapsed() > limit;
         let is_current = open.generation == state.generation && !has_passed(open.opened_at, AGE_MAX);
         if is_reusable && is_current && !self.closed.is_cancelled() {

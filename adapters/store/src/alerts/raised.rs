@@ -123,7 +123,7 @@ async fn sites_in_first_run<'a>(write: &mut Write, alerts: &'a [Raised]) -> Resu
     let sites: BTreeSet<_> = alerts.iter().filter_map(|alert| alert.new_on.as_deref()).collect();
     let mut in_first_run = BTreeSet::new();
     for site in sites {
-        if runs::read(&mut write.session, site).await?.is_some_and(|runs| runs.has_first_run()) {
+        if runs::read(&mut write.session, site).await?.is_some_and(|runs| runs.is_in_first_run()) {
             in_first_run.insert(site);
         }
     }

@@ -1,4 +1,9 @@
 //! Changes definitions: by the declarations of files, and by requests.
+//!
+//! A *definition* is a site, a feed or a rule. A *source* is a web node or a scraper, which *declares* the definitions of its
+//! configuration file. The table `definition_sources` has a hash of each source's last declaration, in the column `digest`, so
+//! that repeating it writes nothing. A source is *silent* if it has not been heard for a while. If a decision drops what a
+//! silent source has declared, that source is *overruled*: its hash is cleared, so its next declaration is applied again.
 
 use symphony_model::{
     definition::{Catalog, Kind, Refusal, Source, State, name_key},
@@ -19,7 +24,8 @@ const NOTE_SOURCE: &str = "
 const FORGET_DIGESTS: &str = "
     UPDATE definition_sources SET digest = '' WHERE id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
 
-/// Deletes the overruled scrapers that declare nothing any more. One in a new container may have a new id at each start.
+/// Deletes the overruled scrapers that declare nothing any more. They would pile up, because a scraper in a new
+/// container may have a new id at each start.
 const FORGET_SCRAPERS: &str = "
     DELETE FROM definition_sources WHERE digest = '' AND id LIKE 'scraper-%'
     AND NOT EXISTS (SELECT 1 FROM definition_keys WHERE key = 'source:' || definition_sources.id)";
@@ -49,7 +55,8 @@ impl Store {
     /// needs a name that the items of a renamed site still have.
     pub async fn declare(&self, token: &Token, source: &Source, silent: &[String]) -> Result<(), DatabaseError> {
         source.check().map_err(DatabaseError::Invalid)?;
-        // A scraper without sites needs no row. That of a web node shows that its file lacks what others have.
+        // A scraper without sites needs no row. A web node always gets one, so that a warning can name a node whose file lacks
+        // the feeds and rules of the others.
         let digest = (!source.entries.is_empty() || Source::node(&source.id).is_some()).then(|| source.digest());
         let known = self.read("SELECT digest FROM definition_sources WHERE id = $1", &[&source.id]).await?.value()?;
         if known == digest {

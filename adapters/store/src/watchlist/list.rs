@@ -17,12 +17,16 @@ use crate::query::value::{self, Values};
 use crate::store::Store;
 use crate::watchlist::row;
 
-/// The JSON of a [`ProductRow`] as text, and its tables. The summary is put in front of the other members, so that the
-/// database need not parse it.
+/// The JSON of a [`ProductRow`] as text: `{"summary":{…},"name":…}`.
+///
+/// The stored summary is pasted in as it is, so that the database need not parse it. `substr(…, 2)` drops the opening brace
+/// of the object with the other members.
 const ROW: &str = r#"
     '{"summary":' || summary || ',' || substr(CAST(json_build_object(
         'name', product.name, 'own_title', own_title, 'last_check_at_ms', result_started_at_ms,
         'is_running', json(CASE WHEN started_at_ms <> result_started_at_ms THEN 'true' ELSE 'false' END)) AS TEXT), 2)"#;
+
+/// The tables that [`ROW`] reads.
 const TABLES: &str = "tracked_products AS product LEFT JOIN sites ON sites.name = product.name";
 
 /// Separates the parts of [`ProductTexts`]. Neither a name nor JSON has a control character like this.
@@ -157,7 +161,7 @@ impl Store {
         row::items(&mut self.session().await?, name).await
     }
 
-    /// Returns a watch for the usual recipients for each site that has one.
+    /// Returns the watches that name no recipient of their own, by the name of their site. Of several, it returns one.
     pub async fn usual_watches(&self) -> Result<HashMap<String, Watch>, DatabaseError> {
         #[derive(Deserialize)]
         struct WatchRow {
@@ -172,7 +176,7 @@ impl Store {
         Ok(self.read(USUAL_WATCHES, &[]).await?.all()?.into_iter().filter_map(by_site).collect())
     }
 
-    /// Returns the keys by which users have joined or parted items, by the ids of those.
+    /// Returns the product's key for each item that a user has joined to a product or parted from one, by the item's id.
     pub async fn joined_items(&self) -> Result<HashMap<String, String>, DatabaseError> {
         matching::keys_by_item(self.read("SELECT item_id, product FROM matches", &[]).await?)
     }
@@ -184,6 +188,7 @@ pub(super) async fn rows(session: &mut Session, set: ProductSet<'_>) -> Result<V
         ProductSet::Named(name) => ("WHERE product.name = $1", Values::new(&[&name])?),
         ProductSet::AtShop(shop) => ("WHERE shop = $1", Values::new(&[&shop])?),
         ProductSet::FailingAtShop(shop) => ("WHERE shop = $1 AND has_problem = 1", Values::new(&[&shop])?),
+        // Unlike `is_running` in a row, this includes a first check, which has no earlier result.
         ProductSet::Running => ("WHERE started_at_ms <> COALESCE(result_started_at_ms, 0)", Values::new(&[])?),
         ProductSet::Suspect(now_ms) => (SUSPECT, Values::new(&[&now_ms])?),
     };

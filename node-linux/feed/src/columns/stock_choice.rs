@@ -1,7 +1,18 @@
 //! Chooses the columns with the availability and the number in stock.
 //!
-//! A quantity beside a total, or one that is always empty or 0, belongs to an order form and is no stock. Neither is
-//! that in the lines of orders.
+//! The candidates are the columns whose headings speak of stock or of a quantity. A column that the settings name wins.
+//! Otherwise there are three steps:
+//!
+//! 1. Drop the quantities that are *ordered*, and not in stock. One that stands beside a total, or is always empty or 0,
+//!    belongs to an order form. In a table of order lines, a quantity is what a customer has bought.
+//! 2. Find the *flag*, a column that only says yes or no, and the *count*, in which at least half of the cells have a digit.
+//! 3. The availability is the flag, or else the count, or else the first candidate. A count beside a flag is the stock.
+//!
+//! | columns and their cells | availability | stock |
+//! |---|---|---|
+//! | "In stock?" (1, 0, 1) and "Stock" (12, 0, 3) | "In stock?" | "Stock" |
+//! | "Stock" (12, 0, 3) | "Stock" | |
+//! | "Qty" (2, 1, 5) and "Total" | | |
 
 use symphony_model::feed::{ColumnRole, FeedMemory, FeedSettings};
 
@@ -28,22 +39,13 @@ pub(crate) fn choose(
     roles: &mut Roles,
     remarks: &mut Remarks,
 ) {
-    let mut all = headings.candidates.for_role(ColumnRole::Availability).to_vec();
-    all.retain(|column| !roles.values().any(|taken| taken == column));
+    let mut candidates = headings.candidates.for_role(ColumnRole::Availability).to_vec();
+    candidates.retain(|column| !roles.values().any(|taken| taken == column));
     let is_set = settings.columns.contains_key(&ColumnRole::Availability);
     let quantities: Vec<_> = roles::find_all(&headings.row, QUANTITY).collect();
-    let is_flag = |column: &usize| {
-        let counts = sample.counts(*column);
-        let days = if names_availability(headings.text(*column)) { counts.serial_days } else { 0 };
-        !quantities.contains(column) && counts.filled > 0 && counts.amounts == counts.zeros + counts.ones + days
-    };
-    // A column of counts may hold only 0 and 1 by chance, so the heading decides between two.
-    let flag = all.iter().copied().filter(is_flag).min_by_key(|column| {
-        (!is_question(headings.text(*column)), sample.counts(*column).amounts == sample.counts(*column).filled)
-    });
-    let is_count = |column: &usize| {
-        Some(*column) != flag && 2 * sample.counts(*column).with_digit >= sample.counts(*column).filled
-    };
+    let flag = find_flag(headings, sample, candidates.iter().copied().filter(|column| !quantities.contains(column)));
+
+    let has_sum = [TOTALS, ORDER_VALUE].iter().any(|list| roles::find(&headings.row, list).is_some());
     let has_order_lines = has_order_lines(headings, key, roles);
     let is_ordered = |column: &usize| {
         let was_stock = match memory {
@@ -52,20 +54,28 @@ pub(crate) fn choose(
         };
         let counts = sample.counts(*column);
         let is_unused = counts.filled == counts.zeros && sample.rows > 0 && !settings.changes_only && !was_stock;
-        let has_sum = [TOTALS, ORDER_VALUE].iter().any(|list| roles::find(&headings.row, list).is_some());
         let is_of_form = quantities.contains(column) && (has_sum || (is_unused && flag.is_none()));
+
         // A feed keeps the field `stock` that it has, because rules and programs may read it.
         let may_have_stock = was_stock || *memory == FeedMemory::Items;
         let is_vague = quantities.contains(column) || role_of(headings.text(*column)).is_none();
         !is_set && (is_of_form || (has_order_lines && is_vague && !may_have_stock))
     };
-    let (ordered, all): (Vec<_>, Vec<_>) = all.iter().copied().partition(is_ordered);
-    let count = all.iter().copied().filter(is_count).min_by_key(|column| sample.counts(*column).filled == 0);
-    let best = if is_set { all.first().copied() } else { flag.or(count).or(all.first().copied()) };
+    let (ordered, candidates): (Vec<_>, Vec<_>) = candidates.into_iter().partition(is_ordered);
+
+    let found_count = find_count(sample, candidates.iter().copied().filter(|column| Some(*column) != flag));
+    let first = candidates.first().copied();
+    let best = if is_set { first } else { flag.or(found_count).or(first) };
     let set_count = headings.candidates.for_role(ColumnRole::Stock).first().copied();
-    let count = if settings.columns.contains_key(&ColumnRole::Stock) { set_count } else { count };
+    let count = if settings.columns.contains_key(&ColumnRole::Stock) { set_count } else { found_count };
+
     roles.extend(best.or(count).map(|column| (ColumnRole::Availability, column)));
-    roles.extend(count.filter(|count| best.is_some_and(|best| best != *count)).map(|it| (ColumnRole::Stock, it)));
+    if let (Some(best), Some(count)) = (best, count)
+        && best != count
+    {
+        roles.insert(ColumnRole::Stock, count);
+    }
+
     if let Some(column) =
         best.filter(|it| !is_set && quantities.contains(it) && roles::find(&headings.row, SHOP).is_none())
     {
@@ -80,6 +90,30 @@ pub(crate) fn choose(
             "column {name} seems to be for an order; `columns.availability = {setting:?}` makes it the stock"
         ));
     }
+}
+
+/// Returns the column that only says yes or no: in words, or with 1 and 0.
+fn find_flag(headings: &Headings, sample: &Sample, columns: impl Iterator<Item = usize>) -> Option<usize> {
+    let is_flag = |column: &usize| {
+        let counts = sample.counts(*column);
+        // Under a heading such as "Available from", a spreadsheet's date is a number too, but no count.
+        let dates = if names_availability(headings.text(*column)) { counts.serial_days } else { 0 };
+        counts.filled > 0 && counts.amounts == counts.zeros + counts.ones + dates
+    };
+
+    // A column of counts may hold only 0 and 1 by chance. So a question as heading comes first, and then a column with words.
+    columns.filter(is_flag).min_by_key(|column| {
+        let counts = sample.counts(*column);
+        let lacks_question = !is_question(headings.text(*column));
+        let lacks_words = counts.amounts == counts.filled;
+        (lacks_question, lacks_words)
+    })
+}
+
+/// Returns the first column in which at least half of the filled cells have a digit. An empty column comes last.
+fn find_count(sample: &Sample, columns: impl Iterator<Item = usize>) -> Option<usize> {
+    let has_numbers = |column: &usize| 2 * sample.counts(*column).with_digit >= sample.counts(*column).filled;
+    columns.filter(has_numbers).min_by_key(|column| sample.counts(*column).filled == 0)
 }
 
 /// Returns whether the rows are lines of orders or invoices.

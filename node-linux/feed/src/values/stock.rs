@@ -38,7 +38,7 @@ static WEEKS: Phrases = Phrases::new(
      miesi*|недел*|месяц*|тижн*|тиждень|місяц*",
 );
 
-/// Words with which a later day says nothing against today's stock.
+/// Words that show that a later day is not the first day of availability, as in "in stock until 1 May".
 static NOT_FROM: Phrases = Phrases::new(
     "since|seit|depuis|updated|stand|may be|restock*|nachschub|nachlieferung|reassort|\
      until|till|through|more|next delivery|best before|exp|expires|bis|weitere|mhd|jusqu*|hasta|tot|fino|до",
@@ -99,10 +99,10 @@ pub(crate) fn read(
     let negative = without_minus(text);
     let digits = negative.unwrap_or(text);
     if let Some(amount) = if cell.is_number { Amount::from_number(digits) } else { count(digits) } {
-        // Some programs write twelve pieces as `12,000`. Unless the prices explain that, the API has always given the text,
-        // and limits and exports read it by its column.
+        // Some programs write twelve pieces as `12,000`. The separator of the prices decides whether the cell counts as a
+        // number at all: if the list has none, the cell stays a text, as released programs expect.
         let by_prices = amount.whole(prices);
-        // An ambiguous column keeps its counts until somebody has seen to its problem.
+        // Which number it is follows from the column's own separator. While that is unknown, the prices' stands in.
         let pieces = by_prices.and_then(|pieces| column.map_or(Some(pieces), |column| amount.whole(Some(column))));
         let pieces = pieces.map(|pieces| if negative.is_some() { -pieces } else { pieces });
         let stock = if negative.is_some() || amount.approximate() == 0.0 { Stock::OutOfStock } else { Stock::InStock };
@@ -159,7 +159,8 @@ fn count(text: &str) -> Option<Amount> {
     Amount::from_text(split_unit(text)?.0)
 }
 
-/// Reads a bound such as ">0", "<1", "10+" or "1-5". The inner value is none if the bound allows both.
+/// Reads a bound such as ">0", "<1", "10+" or "1-5". Returns none if the text is no bound. Returns `Some(None)` if the
+/// bound allows both 0 and more pieces, as "0-5" does.
 fn parse_bound(text: &str) -> Option<Option<Stock>> {
     let value = |rest: &str| count(rest.trim()).map(|amount| amount.approximate());
     let after = |signs: &[&str]| value(signs.iter().find_map(|sign| text.strip_prefix(sign))?);
@@ -180,7 +181,7 @@ fn parse_bound(text: &str) -> Option<Option<Stock>> {
 /// Returns whether a folded text names a wait of several days or more.
 fn is_delayed(text: &str) -> bool {
     let number = text.split(|char: char| !char.is_ascii_digit()).find_map(|digits| digits.parse::<u32>().ok());
-    // "Week 12.05" may be any date.
+    // "3 weeks" and "KW 12" are waits. A text that begins with another such word, as in "Week 12.05", may be any date.
     let counts_weeks = WEEKS.find(text).is_some_and(|(before, _)| !before.is_empty() || text.starts_with("kw"));
     counts_weeks || (DAYS.occur_in(text) && number.is_some_and(|days| days > PROMPT_DAYS_MAX))
 }

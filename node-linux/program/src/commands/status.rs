@@ -94,8 +94,7 @@ pub(super) fn run(node: &NodeTarget, is_watching: bool, sources: &Sources) -> Ex
 async fn show(node: &NodeTarget, is_watching: bool, config: &Config) -> Result<ExitCode, RequestError> {
     let (client, url) = &node.connect(config).await?;
     // The token goes to other members only if they need it.
-    let open = client.without_token().get_json::<IgnoredAny>(url, "/v1/node", TIMEOUT).await;
-    let client = &client.clone().private_if(matches!(open, Err(ClientError::Refused { status: 401, .. })));
+    let client = &client.clone().private_if(needs_token(client, url).await);
     let report = fetch(client, url).await.map_err(RequestError::at(url))?;
     if is_watching {
         return watch(client, url, report, node.json).await;
@@ -107,6 +106,11 @@ async fn show(node: &NodeTarget, is_watching: bool, config: &Config) -> Result<E
         (true, true) => ExitCode::from(EXIT_NO_JOB),
         (true, false) => printed,
     })
+}
+
+async fn needs_token(client: &WebClient, url: &str) -> bool {
+    let answer = client.without_token().get_json::<IgnoredAny>(url, "/v1/node", TIMEOUT).await;
+    matches!(answer, Err(ClientError::Refused { status: 401, .. }))
 }
 
 async fn fetch(client: &WebClient, url: &str) -> Result<StatusReport, ClientError> {
@@ -187,7 +191,7 @@ fn text(report: &StatusReport) -> String {
     }
     let _ = write!(text, "\n{}", table::format(head, members.iter().map(row)));
 
-    // A problem keeps its cause, because its remedy stands beside it.
+    // The problems are printed last, but with their remedies. So note their causes first, and let the other lines refer to them.
     let mut causes = Causes::default();
     for problem in report.problems.iter().flat_map(|problems| &problems.entries) {
         causes.once(&problem.cause, format!("see {:?} below", problem.title));

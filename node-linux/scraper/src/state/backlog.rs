@@ -1,4 +1,6 @@
 //! Where the crawl of a shop goes on after a limit has cut it. The file exists only after such a run.
+//!
+//! The next run first reads the pages that have no visit, and then those whose visit is the oldest.
 
 use std::{collections::HashMap, io, path::Path};
 
@@ -13,7 +15,7 @@ use crate::{
 
 const FILE: &str = "backlog.json";
 
-/// Most visits that are remembered. The pages of older ones count as new, and so still come first.
+/// Most visits that are remembered. The oldest are forgotten, which does no harm: a page without a visit comes first too.
 const VISITS_MAX: usize = 500_000;
 
 /// What the runs since the last whole one have visited, and what they have left.
@@ -21,7 +23,7 @@ const VISITS_MAX: usize = 500_000;
 pub(crate) struct Backlog {
     /// The latest visit of each page. A greater number is a later visit.
     pub(crate) visits: HashMap<PageId, i64>,
-    /// The links that wait. The pages that have them may not be read again for many runs.
+    /// The links that wait. They are kept, because the pages that link to them may not be read again for many runs.
     pub(crate) links: Vec<Url>,
 }
 

@@ -11,7 +11,8 @@ pub(in crate::sql) const READ_ONLY: &str =
 pub(in crate::sql) const COMMIT_WAITS: &str = "SELECT 1::bigint FROM pg_stat_activity \
      WHERE wait_event = 'SyncRep' AND datname = current_database() AND query_start < now() - INTERVAL '3s' LIMIT 1";
 
-/// Advises no promotion. No error proves that the primary has stopped: even a refused connection can come from a firewall.
+/// This does not advise promoting the standby, because we cannot know that the primary has stopped. Even a refused connection
+/// can come from a firewall.
 const STANDBY_REMEDY: &str = "restore the access to its primary, which database.url must name, and do not fail over \
                               while the primary may still be running";
 

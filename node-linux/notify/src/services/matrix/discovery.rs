@@ -10,7 +10,11 @@ use crate::receiver::{Receiver, WebhookError};
 /// Most redirects on the way to the file that names the server.
 const REDIRECTS_MAX: usize = 3;
 
-/// Returns the base URL of the server. A host that is a server itself is not asked for another. No request has a secret.
+/// Returns the base URL of the server. None of these requests carries the user's token.
+///
+/// 1. If the host answers as a Matrix server, it is the server.
+/// 2. Otherwise its file `/.well-known/matrix/client` may name the server.
+/// 3. Without that file, the host is tried all the same.
 pub(super) async fn server(client: &Client, receiver: Receiver<'_>, to: &Destination) -> Result<String, WebhookError> {
     let host = &to.endpoint;
     if to.options.contains_key(Destination::NO_DISCOVERY) {
