@@ -3,7 +3,7 @@
 //! A *definition* is a site, a feed or a rule. A *source* is a web node or a scraper, which *declares* the definitions of its
 //! configuration file. The table `definition_sources` has a hash of each source's last declaration, in the column `digest`, so
 //! that repeating it writes nothing. A source is *silent* if it has not been heard for a while. If a decision drops what a
-//! silent source has declared, that source is *overruled*: its hash is cleared, so its next declaration is applied again.
+//! source has declared, that source is *overruled*: its hash is cleared, so its next declaration is applied again.
 
 use symphony_model::{
     definition::{Catalog, Kind, Refusal, Source, State, name_key},

@@ -99,8 +99,8 @@ pub(crate) fn read(
     let negative = without_minus(text);
     let digits = negative.unwrap_or(text);
     if let Some(amount) = if cell.is_number { Amount::from_number(digits) } else { count(digits) } {
-        // Some programs write twelve pieces as `12,000`. The separator of the prices decides whether the cell counts as a
-        // number at all: if the list has none, the cell stays a text, as released programs expect.
+        // Some programs write twelve pieces as `12,000`. The separator of the prices decides whether such a cell counts as a
+        // number at all: if the list has none, it stays a text, as released programs expect.
         let by_prices = amount.whole(prices);
         // Which number it is follows from the column's own separator. While that is unknown, the prices' stands in.
         let pieces = by_prices.and_then(|pieces| column.map_or(Some(pieces), |column| amount.whole(Some(column))));
