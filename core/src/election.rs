@@ -367,6 +367,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
                 _ => return is_bound,
             }
         };
+        // `None` is less than any term, so the leader stays protected if nobody has released it.
         released_term < Some(protected_term)
     }
 

@@ -38,7 +38,8 @@ enum Unsaved {
     Nothing,
     /// Incarnations of peers, the document, or a shorter promise.
     Background,
-    /// Anything else, too.
+    /// The salt, the boot, the term, the vote or the retirement, and perhaps more. The node sends nothing until they are
+    /// saved.
     All,
 }
 

@@ -68,7 +68,8 @@ impl Cursor {
 
     /// Step 2: returns a page to erase, if the record needs a new one.
     ///
-    /// It may read as erased already. A torn erasure can leave cells that do so only for a while.
+    /// The page must be erased even if it reads as erased already. A torn erasure can leave cells that do so only for a
+    /// while.
     pub fn make_room(&mut self, record: &Record<'_>) -> Option<Range<u32>> {
         if self.free >= record.size && self.failures < FAILED_WRITES_MAX {
             return None;
@@ -90,6 +91,7 @@ impl Cursor {
         }
         let address = self.page + self.layout.page_size - self.free;
         self.free -= record.size;
+        // The write counts as failed until `commit` says otherwise.
         self.failures += 1;
         address
     }

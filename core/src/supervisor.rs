@@ -55,7 +55,7 @@ pub struct Supervisor<const P: usize, const V: usize> {
     watchdog: Watchdog,
     /// The self-test has begun to fail since the latest update. It may have passed again.
     has_new_test_failure: bool,
-    /// Until when the alarm shows that, even if the next test passes.
+    /// Until when the alarm shows a failed self-test, even if the next test passes.
     test_alarm_until: Instant,
     /// The program sees no renewal of the lease beyond this time, and the supervisor releases the lease then.
     lease_limit: Instant,

@@ -1,7 +1,8 @@
 //! Lets one task of the process at a time hold items or changes that take much memory.
 //!
-//! Only its rows tell whether a read is heavy, and by then the task has a connection. Tasks that waited there could use up
-//! the pool, and stall the one that they wait for. So such a task is cancelled, waits without a connection, and begins again.
+//! A read is *heavy* if its rows exceed `Weight::STEP_MAX`. That shows only when they arrive, and by then the task has a
+//! connection. Tasks that waited for the permit with their connections could use up the pool, and stall the permit's
+//! holder. So such a task is cancelled, waits without a connection, and begins again.
 
 use std::{
     future::pending,
@@ -63,6 +64,7 @@ pub(crate) async fn admit() {
         return;
     }
     let Ok(guard) = LOCK.try_lock() else {
+        // Never return: `with_heavy_permit` drops this future, and with it the connection.
         attempt.refused.notify_one();
         return pending().await;
     };

@@ -27,7 +27,7 @@ const HISTORY_ROWS_MAX: u32 = 500_000;
 /// Most mails with alerts, and messages to channels, that wait for longer than dead mails are kept.
 const WAITING_MAILS_MAX: u32 = 1_000;
 
-// These return the time of the row after the latest `$1`.
+// The next two skip the latest `$1` rows, and return the time of the next older one.
 const MESSAGES_BEYOND: &str = "SELECT stored_at_ms FROM inbox ORDER BY stored_at_ms DESC LIMIT 1 OFFSET $1";
 const MAILS_BEYOND: &str = "
     SELECT settled_at_ms FROM mails WHERE settled_at_ms IS NOT NULL ORDER BY settled_at_ms DESC LIMIT 1 OFFSET $1";
@@ -38,8 +38,10 @@ const FILES_BEYOND: &str = "
     FROM (SELECT stored_at_ms, SUM(size) OVER (ORDER BY stored_at_ms DESC, sha256 DESC) AS size FROM files) AS sums
     WHERE size > $1 AND stored_at_ms < (SELECT MAX(stored_at_ms) FROM files)";
 
-/// Returns the files from `$1` until before `$2` that no feed has taken. Reports are many, and belong to no feed unless they
-/// come from `url:` or `upload:`.
+/// Returns the files from `$1` until before `$2` that no feed has taken.
+///
+/// The scraper's reports are left out, because they are many and belong to no feed. A file whose path begins with `url:`
+/// or `upload:` is returned even if its name looks like that of a report.
 const UNREAD: &str = "
     SELECT path, sha256, modified_at_ms, stored_at_ms FROM file_ledger AS entry
     WHERE stored_at_ms < $2 AND EXISTS (SELECT 1 FROM files WHERE files.sha256 = entry.sha256 AND files.stored_at_ms >= $1)
@@ -47,12 +49,14 @@ const UNREAD: &str = "
         SELECT 1 FROM price_lists AS list
         WHERE list.sha256 = entry.sha256 AND list.path = entry.path AND list.modified_at_ms = entry.modified_at_ms)";
 
-// These delete the oldest rows that were written since `$2` and have expired before `$3`, except the contents `$1`. With both
-// bounds, an index skips the rows that stay. The outer condition repeats the inner one, because another write may have
-// changed a row since.
+// `FILES` and `LEDGER` delete the oldest rows that were written since `$2` and have expired before `$3`, except the
+// contents whose hashes are in `$1`. With both bounds, an index skips the rows that stay. The outer condition repeats the
+// inner one, because another write may have changed a row since.
 
-/// A file may have 64 MB, and SQLite reads all pages that it frees. A feed's last list stays while it has a date ahead.
-/// Its headings may have a NUL, and PostgreSQL reads no JSON with one.
+/// Deletes only four files at a time, because a file may have 64 MB, and SQLite reads all pages that it frees.
+///
+/// The file of a feed's last list stays while the list has a date ahead, such as the end of a sale: it is read again
+/// then. `replace` is there because the list's headings may have a NUL, and PostgreSQL reads no JSON with one.
 const FILES: Sweep = sweep! {
     change: "
         DELETE FROM files WHERE stored_at_ms >= $2 AND stored_at_ms < $3
@@ -69,7 +73,10 @@ const FILES: Sweep = sweep! {
         ORDER BY stored_at_ms LIMIT 4",
 };
 
-/// An entry also gives its content a name in the list of files, for as long as a file would stay: from `$4` on.
+/// Deletes the entries of files that are gone from the server.
+///
+/// The list of files takes its paths from the ledger. So an entry stays while its content is stored, unless the entry is
+/// older than `$4`, the time before which files expire.
 const LEDGER: Sweep = sweep! {
     change: "
         DELETE FROM file_ledger WHERE gone_at_ms >= $2 AND gone_at_ms < $3 AND stored_at_ms >= $2
@@ -84,7 +91,7 @@ const LEDGER: Sweep = sweep! {
         ORDER BY gone_at_ms LIMIT 500",
 };
 
-// These do the same from `$1` until before `$2`.
+// The next ones take the rows from the time `$1` until before `$2`.
 
 const MESSAGES: Sweep = sweep! {
     change: "
@@ -121,7 +128,8 @@ const UNTRIED_MAILS: Sweep = sweep! {
         ORDER BY due_at_ms LIMIT 500"),
 };
 
-/// The others wait. Those beyond the latest `$3` are given up, so that a person sees them before they expire.
+/// Untried mails that a user has asked for do not expire. Those beyond the latest `$3` are given up, so that a person
+/// sees them before they expire as dead mails.
 const SURPLUS_MAILS: Sweep = sweep! {
     change: "
         UPDATE mails SET state = 'dead', settled_at_ms = $4,

@@ -97,6 +97,7 @@ impl Store {
                     write.session.run(SURVIVOR, &[&lost.id, &lost.stored_at_ms]).await?.first()?;
                 let mut kept_until_ms = survivor.map(|survivor| survivor.stored_at_ms);
                 // This loss replaces the known one, so its period must include that of a loss which is still shown.
+                // `None` wins in `min`, as it should: it says that no earlier change is left.
                 if let Some(known) = known.filter(|known| known.is_recent(write.now_ms)) {
                     kept_until_ms = kept_until_ms.min(known.kept_until_ms);
                 }

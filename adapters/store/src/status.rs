@@ -42,7 +42,9 @@ const DEAD: &str = "SELECT
     (SELECT COUNT(*) FROM (SELECT 1 FROM dead_files LIMIT $1) AS first) AS files,
     (SELECT COUNT(*) FROM (SELECT 1 FROM mails WHERE state = 'dead' LIMIT $1) AS first) AS mails";
 
-/// Only its publisher's removal confirms an item at a time when it is gone. That publisher may send further items.
+/// Returns those of the sites `$1` that have no present item, and no item that its publisher has removed.
+///
+/// Only such a removal sets `confirmed_at_ms` to `gone_at_ms` or later. That publisher may send further items.
 const WITHOUT_ITEMS: &str = "
     SELECT value ->> 0 AS site FROM jsonb_array_elements($1::jsonb)
     WHERE NOT EXISTS (SELECT 1 FROM items WHERE gone_at_ms IS NULL AND items.site = value ->> 0)

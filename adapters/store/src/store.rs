@@ -18,7 +18,7 @@ use crate::query::value;
 /// Time without a write after which the store of a sole writer is at rest.
 const REST_AFTER: Duration = Duration::from_secs(5);
 
-/// Longest pause of a periodic task meanwhile. Work that falls due by the clock may be this late.
+/// Longest pause of a periodic task while the store is at rest. Work that falls due by the clock may be this late.
 const REST_MAX: Duration = Duration::from_secs(10);
 
 /// The shared database. Cheap to clone.
@@ -44,8 +44,9 @@ pub(crate) struct CachedOffers {
     pub(crate) table: OfferTable,
     /// The sites of which it has all present items.
     pub(crate) sites: HashSet<String>,
-    /// The columns of `change_ids` before they were read.
+    /// The id of the latest change before the offers were read.
     pub(crate) last: i64,
+    /// The counter `change_ids.regrouped` at that time. It rises when items get another product or site without a change.
     pub(crate) regrouped: i64,
 }
 

@@ -177,7 +177,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             peer.has_document = false;
             peer.has_room &= !grows;
             if leaves_one_vote && !peer.member.kind.has_vote() {
-                // A joiner must answer again, so that this node skips boots before it shares the vote.
+                // A joiner must answer again, so that this node skips boots before it shares the vote: see
+                // `Node::must_skip_boots_for`.
                 peer.promised_until = Instant::MIN;
             }
             peer.send(Pending::Document);
@@ -262,7 +263,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     ///
     /// A step that is refused now is tried again at the next heartbeat.
     pub(super) fn complete_changes(&mut self) {
-        // The only voter must skip boots before it shares the vote, and does that only while it leads.
+        // The only voter must skip boots before it shares the vote (see `Node::must_skip_boots_for`), and does that only
+        // while it leads. So if another node has the only vote, this leader gives no joiner a vote.
         let leaves_it_to_successor = self.rules().only_voter_shares_vote && self.quorum == 1 && !self.has_only_vote();
         for index in 0..self.peers.len() {
             let Some(peer @ &Peer { member, .. }) = self.peers.get(index) else { break };

@@ -141,14 +141,14 @@ struct ExclusiveLayout {
     has_asked: bool,
 }
 
-/// It follows the [`Layout`].
+/// What format 3 has added. In a recording, it follows the [`Layout`].
 #[derive(Serialize, Deserialize)]
 struct SinceFormat3<const PEERS_MAX: usize> {
     promise: u32,
     has_timed_out: Vec<bool, PEERS_MAX>,
 }
 
-/// It follows [`SinceFormat3`].
+/// What format 4 has added. In a recording, it follows [`SinceFormat3`].
 #[derive(Serialize, Deserialize)]
 struct SinceFormat4<const PEERS_MAX: usize> {
     has_room: Vec<bool, PEERS_MAX>,

@@ -2,11 +2,18 @@
 //!
 //! Such a peer forgets each failure, answers like a healthy one, and would get the leadership back every time. So the
 //! node that hands over keeps the wait. A supervisor's deferral is for the failures that a program survives.
+//!
+//! That node counts how often the peer has restarted after a leadership of at most 30 minutes. After the second restart,
+//! the peer must answer without a gap for 8 times as long as it has last led, after the third for 16 times, and from then
+//! on for 32 times. So a peer that always resets after a minute of work waits for 8, 16 and then 32 minutes. A leadership
+//! of more than 30 minutes clears the count.
 
 use crate::time::Duration;
 
-/// Work that runs for longer has not waited for a timeout, but has worked. Linux gives up a TCP connection after about
-/// 15 minutes.
+/// The longest time that a failing attempt at the work is taken to last.
+///
+/// Work that runs for longer was not merely waiting for a timeout: Linux gives up a TCP connection after about 15
+/// minutes.
 pub(crate) const ATTEMPT_TIME_MAX: Duration = Duration::from_secs(30 * 60);
 
 /// The resets of the peer that got this node's latest transfer. The counts are small, because a [`crate::Node`] cannot

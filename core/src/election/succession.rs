@@ -13,7 +13,8 @@ use crate::{
     types::{MemberKind, NodeId},
 };
 
-/// Whether this node has left its turn to others. It does each only once, so that it cannot be put off for ever.
+/// The two ways in which this node leaves its turn to others. It takes each only once, so that its campaign cannot be put
+/// off for ever.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Turn {
     /// Since the last leader: see [`Election::let_others_go_first`].

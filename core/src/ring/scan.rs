@@ -1,6 +1,12 @@
 //! Reads a ring from its start to its end, and finds the latest record and the place of the next.
 //!
 //! The caller gets the very bytes whose checksum was right. A weak bit could differ at a second read.
+//!
+//! A write or an erasure is *torn* if a loss of power has interrupted it. It can leave *weak* cells, which read
+//! differently from one time to the next.
+//!
+//! A ring without an intact record is usable only if it is erased, apart from torn attempts at the first record. Any
+//! other data are *foreign*. They may be what is left of a state, so the scan then returns no place to write.
 
 use super::{
     Cursor,
@@ -20,8 +26,9 @@ pub struct Scan<'b> {
 
     page: u32,
     first_word: u32,
-    /// Where the next record may begin in that page, and from where on the page is erased so far.
+    /// Where the next record may begin in that page.
     offset: u32,
+    /// The offset from which on that page is erased, as far as it was read.
     used: u32,
     reading: Option<Reading>,
 
@@ -120,7 +127,9 @@ impl<'b> Scan<'b> {
         }
 
         // Each attempt at the first record takes an erased page, because a torn erasure would look like foreign data.
-        // When none is left, the first page is erased, so from then on it may hold anything.
+        // When none is left, the first page is erased, so from then on it may hold anything. The second arm is that case:
+        // no page but the first is foreign (`None` is less than any `Some`). Its cursor is at the end of the last page,
+        // so the next save erases the first.
         match (self.first_erased_page, self.last_foreign_page) {
             (Some(page), None) => Some(Cursor::first(layout, page, layout.page_size)),
             (None, foreign) if foreign <= Some(layout.start) => Some(Cursor::first(layout, layout.last_page(), 0)),
@@ -190,6 +199,7 @@ impl<'b> Scan<'b> {
     /// Returns whether the page holds only a part of one record.
     const fn is_torn_attempt(&self) -> bool {
         let size_max = if self.first_word == MAGIC { self.buffer.len() } else { HEADER_SIZE };
+        // A write only clears bits, so a half-written `MAGIC` still has all the ones of `MAGIC`.
         self.first_word & MAGIC == MAGIC && self.used <= self.layout.padded(size_max)
     }
 }

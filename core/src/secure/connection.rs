@@ -149,8 +149,10 @@ impl Connection {
         self.first_request != 0 && (self.first_request..=self.sent).contains(&counter)
     }
 
-    /// Answers a handshake. If several wait, the one of the known device, with the latest boot and the highest counter,
-    /// is answered. So replayed requests cannot displace a genuine one.
+    /// Answers a handshake. If several wait, only one is answered: first by having the peer's known salt, then by the
+    /// latest boot, then by the highest counter.
+    ///
+    /// So replayed requests cannot displace a genuine one.
     pub(super) fn reply_to(&mut self, source: Source, known: &Incarnation) {
         let rank = |source: &Source| (source.sender.salt == known.salt, source.sender.boot, source.counter);
         if self.reply_to.is_none_or(|waiting| rank(&waiting) <= rank(&source)) {

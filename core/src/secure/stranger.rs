@@ -1,4 +1,8 @@
 //! Datagrams of nodes that are not peers.
+//!
+//! Such a node is a *stranger*: it has the key, but is not among this node's peers. This node talks to one stranger at a
+//! time, the *visitor*, to get a newer document or to learn what the stranger remembers of this node.
+//! `Node::receive_from_stranger` decides what each datagram leads to.
 
 use super::{
     Connections, Endpoints, Envelope, Kind, Local, Payload, Plaintext, Reply, Request,

@@ -65,7 +65,7 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
         self.supervisor.release_lease(&mut self.node, now, deadline)
     }
 
-    /// Does that if the lease is ending.
+    /// Does what `release_after` does, if the lease is ending.
     pub fn release_if_ending(&mut self, now: Instant, deadline: WorkDeadline) {
         if self.lease.is_ending && self.node.held_lease(now).is_some() {
             // A lease that cannot be released runs out.

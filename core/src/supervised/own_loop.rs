@@ -3,7 +3,7 @@
 use super::{SupervisedNode, pace::Pace, requests::Requests, work::Runs};
 use crate::{Duration, Event, Instant, Output, Timing};
 
-/// lwIP rounds a shorter timeout down to zero, and then waits for ever.
+/// The shortest wait. lwIP rounds a shorter timeout down to zero, and then waits for ever.
 const WAIT_MIN: Duration = Duration::from_millis(1);
 
 #[derive(Debug)]
@@ -29,7 +29,8 @@ impl<const V: usize> OwnLoop<V> {
     pub(super) fn admit<const P: usize>(&mut self, now: Instant, output: &Output<'_, P, V>) -> bool {
         match output {
             Output::Save(_) => self.pace.begin_save(now),
-            // An output that followed these events would overlap with the successor's.
+            // The program must not see these events. If it switched its hardware by them instead of by `work`, its output
+            // would overlap with the successor's.
             Output::Event(Event::LeaseAcquired | Event::ReleaseRequested | Event::LeaseLost) => {
                 self.has_news = true;
                 false

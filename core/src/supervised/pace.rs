@@ -2,6 +2,14 @@
 //!
 //! A leader needs three turns within one lease. It sends a heartbeat, and reads the answer at the end of the first turn.
 //! It loads its timer in the second, and that must last until the third.
+//!
+//! A *turn* is one pass of the loop. The loop can be too slow in two ways. The numbers are for `Timing::ETHERNET`, whose
+//! lease is 980 ms, and a stop time of 25 ms:
+//!
+//! - A *stall* is one save, send or wait from which the program returns more than 705 ms late. That is what remains of a
+//!   lease when the next heartbeat is due, less the stop time.
+//! - A *slow* turn takes more than 318 ms: a third of the lease without the stop time. Three in a row count as an
+//!   interruption of the work.
 
 use crate::{Duration, Instant, Stall, Timing, supervisor::Interruptions};
 
@@ -16,8 +24,9 @@ pub(super) struct Pace {
     /// A longer stall of a leader switches its output off.
     stall_max: Duration,
     polled_at: Instant,
-    /// What the program does since that poll, and when the next is due. None is due before the first.
+    /// What the program has been doing since the latest poll.
     activity: Stall,
+    /// When the next poll is due. None is due before the first.
     due_at: Instant,
     /// A longer turn is slow.
     turn_max: Duration,
@@ -67,7 +76,7 @@ impl Pace {
         self.polled_before_save = now;
     }
 
-    /// Returns the time since the previous poll, without a stall.
+    /// Returns the time since the previous poll, but at most a heartbeat interval, so that a stall does not count.
     pub(super) fn note_poll(&mut self, now: Instant) -> Duration {
         let elapsed = now - self.polled_at;
         self.polled_at += elapsed;

@@ -274,7 +274,8 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
 
     /// Returns the rest of a lease under which the work may run.
     fn usable_lease(&self, now: Instant) -> Option<Duration> {
-        // The plain node notices that only at the next poll, and would count no time since the previous one.
+        // The plain node notices a clock that went back only at the next poll. Until then, it would take no time to have
+        // passed since the previous one.
         if self.own_loop.pace.clock_went_back(now) {
             return None;
         }

@@ -8,6 +8,9 @@
 //!    higher priority. It does so only after it has led for 1 s, and only once per failure or per 128 s.
 //! 3. If a voter has a higher priority, the node then stays paused for 2 s, so that this voter campaigns first.
 //! 4. Until the next leader is elected, the node is reluctant: it leads only if no other can.
+//!
+//! A voter *defers* if its own work has failed lately: it then does not take the work from a leader of lower priority.
+//! The module `work` has the lengths of these waits.
 
 use super::work::WorkHistory;
 use crate::{Command, CommandError, Instant, MemberKind, Node, NodeId, Role};

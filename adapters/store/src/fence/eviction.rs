@@ -24,7 +24,7 @@ const EVICT: &str = "
 /// The session of a promotion.
 pub(crate) struct Waiter<'a> {
     store: &'a Store,
-    /// None if nothing may be ended for it.
+    /// The id of the session's process in PostgreSQL; none if this promotion ends no other transactions.
     number: Option<i64>,
 }
 

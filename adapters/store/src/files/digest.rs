@@ -21,7 +21,8 @@ const LOCK: &str = "
     ON CONFLICT (name) DO UPDATE SET name = excluded.name RETURNING value";
 
 impl Store {
-    /// Adds the shared mail about new files to the outbox, if it is due. If `word` returns none, the files get no mail.
+    /// Adds the shared mail about new files to the outbox, if it is due. `word` writes that mail. If it returns none, the
+    /// files get no mail.
     pub async fn close_file_digest(
         &self,
         token: &Token,

@@ -11,7 +11,10 @@ use crate::query::value;
 use crate::store::Store;
 use crate::write::Write;
 
-/// `arrival_order` is set only if an earlier file has a later time than `$5`, because the clock was set back.
+/// Adds an entry that was stored at the time `$5`.
+///
+/// Files are ordered by `arrival_order`, or by their time where that is NULL. It is set only if an earlier file has a
+/// later time than `$5`, because the clock was set back. It is then one more than the highest value so far.
 const INSERT: &str = "
     INSERT INTO file_ledger (path, size, modified_at_ms, sha256, stored_at_ms, term, arrival_order)
     VALUES ($1, $2, $3, $4, $5, $6, (
@@ -45,6 +48,7 @@ impl Store {
     pub async fn has_file(&self, path: &str, size: u64, modified_at_ms: i64) -> Result<bool, DatabaseError> {
         let select = "SELECT gone_at_ms FROM file_ledger WHERE path = $1 AND size = $2 AND modified_at_ms = $3";
         let gone: Vec<Option<i64>> = self.read(select, &[&path, &size, &modified_at_ms]).await?.column()?;
+        // The file was marked as gone, but is on the server again. Remove the mark, so that retention keeps the entry.
         if gone.iter().any(Option::is_some) {
             let write = self.write_for_current_leader().await?;
             let term = write.term;

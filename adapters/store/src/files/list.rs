@@ -1,4 +1,7 @@
 //! The list of files. A content is listed once for each path that it was fetched from.
+//!
+//! The table `files` has each content once, with its *first path*. The same content under another path is a *copy*, which
+//! only the ledger has. One query reads each kind, and a page is merged from the two results.
 
 use std::cmp::Reverse;
 
@@ -17,8 +20,8 @@ const FIRSTS: &str = "
     SELECT sha256, path, size, content_type, modified_at_ms, stored_at_ms, term FROM files AS entry
     WHERE (stored_at_ms, sha256) < ($1, $2) /* kind */ ORDER BY stored_at_ms DESC, sha256 DESC LIMIT $3";
 
-/// Returns such files since the time `$4` whose content has another first path. Each path appears once for a content,
-/// however often it was fetched.
+/// Returns the latest `$3` copies before the cursor `$1`, `$2`, back to the time `$4`. Each path appears once for a
+/// content, however often it was fetched.
 const COPIES: &str = "
     SELECT entry.sha256, entry.path, entry.size, files.content_type, entry.modified_at_ms, entry.stored_at_ms,
         entry.term, files.path AS first_path
@@ -54,7 +57,8 @@ impl Store {
         let mut session = self.session().await?;
         let mut rows: Vec<FileRow> = Vec::new();
         for select in [FIRSTS, COPIES] {
-            // Older copies belong to later pages, so the ledger is not searched for them.
+            // If `FIRSTS` has filled the page, copies that are older than its last row belong to later pages, so the
+            // ledger is not searched for them.
             let since_ms = rows.get(limit as usize).map_or(i64::MIN, |oldest| oldest.file.stored_at_ms);
             let values = Values::new(&[&end.stored_at_ms, &end.key, &(limit + 1), &since_ms])?;
             rows.extend(session.run_composed(select.replace("/* kind */", &kind), values).await?.all::<FileRow>()?);

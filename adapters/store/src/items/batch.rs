@@ -19,13 +19,13 @@ use crate::query::{row, value};
 #[derive(Default)]
 pub struct MessageBatch {
     pub(super) messages: Vec<Message>,
-    /// Of all messages so far.
+    /// The weight of all messages so far.
     weight: Weight,
 }
 
 /// A valid message.
 pub(super) struct Message {
-    /// As it was sent.
+    /// The id of the message, as it was sent.
     pub(super) id: String,
     pub(super) body_hash: String,
     pub(super) item_id: String,

@@ -44,9 +44,9 @@ batch_row! {
 #[derive(Clone, Copy)]
 pub(super) struct Received {
     pub(super) outcome: Outcome,
-    /// How it applies to its item, if it does.
+    /// How the message applies to its item; none for an exact repetition or a conflict, which change nothing.
     pub(super) kind: Option<MessageKind>,
-    /// The time of the newer state, if a message with this id has been dropped for one.
+    /// If a message with this id was dropped as outdated: the time of the newer state that its item had.
     pub(super) newer_at_ms: Option<i64>,
 }
 

@@ -1,4 +1,11 @@
 //! Finds the present items that may be the same product as some others.
+//!
+//! Items are matched by *keys*: one that a user has given to the item (`joined`, in the table `matches`), a GTIN, or a
+//! manufacturer's number (`mpn`). An item with a GTIN and a manufacturer's number links the two. So the search has
+//! rounds, and each asks for the new keys of the items that the previous one has found.
+//!
+//! For example, shop A has only the manufacturer's number, shop B has both, and shop C only the GTIN. A search for the
+//! item of A finds that of B in the first round, and that of C in the second.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -33,7 +40,8 @@ const WITH_JOINED_KEY: &str = "
     FROM items WHERE gone_at_ms IS NULL AND id IN (
         SELECT item_id FROM matches WHERE product = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb))))";
 
-// Up to `$2` items for each key. Those of the site `$3` count only if they may lead to others.
+// `Dialect::for_each` joins `EACH_KEY` with one of the next two. That reads up to `$2` items for each key in `$1`. Items
+// of the site `$3` are read only if they have both kinds of number, and so may lead to items of other sites.
 const EACH_KEY: &str = "SELECT value ->> 0 AS column1 FROM jsonb_array_elements($1::jsonb)";
 const WITH_GTIN: &str = "
     FROM items WHERE gtin = one.column1 AND gone_at_ms IS NULL AND gtin IS NOT NULL AND (site <> $3 OR mpn IS NOT NULL)
@@ -78,7 +86,8 @@ impl CandidateRow {
     }
 }
 
-/// Reads the offers that the `coming` items are compared with. `states` has those of them that are stored.
+/// Reads the offers that the `coming` items are compared with. `states` has the stored state of each coming item that has
+/// one.
 pub(crate) async fn offers(
     session: &mut Session,
     coming: &[&Item],
@@ -130,7 +139,8 @@ pub(crate) fn keys_by_item(rows: Rows) -> Result<HashMap<String, String>, Databa
     Ok(rows.all()?.into_iter().map(|JoinedRow { item_id, product }| (item_id, product)).collect())
 }
 
-/// Returns by their ids the items that these numbers lead to. Those of `own_site` may be left out.
+/// Returns the items that these numbers lead to, by their ids. Items of `own_site` may be left out; pass an empty name to
+/// get all.
 pub(crate) async fn candidates<'a>(
     session: &mut Session,
     numbers: impl Iterator<Item = &'a Numbers>,

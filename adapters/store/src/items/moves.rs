@@ -1,4 +1,6 @@
-//! Counts the messages that have had the id of another site's item. That may be a move, or two sources with the same ids.
+//! Counts the messages whose item is stored under another site.
+//!
+//! Either the item has moved to the message's site, or two sources use the same ids.
 
 use serde::Deserialize;
 use symphony_model::{records::Token, update::ItemMove};

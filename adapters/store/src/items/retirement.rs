@@ -1,4 +1,7 @@
 //! Carries the removal or the new name of a site to its items, in short transactions.
+//!
+//! A definition is *busy* while such work is left. After a rename, its items and then its changes get the new name. After
+//! a removal, its items are *retired*: marked as gone, without alerts.
 
 use symphony_model::{
     alert::Rules,
@@ -77,7 +80,8 @@ async fn step(write: &mut Write, definition: &mut Definition) -> Result<(), Data
         definition.moving_from = None;
         return Ok(());
     }
-    // The files of two processes may give a site and a feed one name. The items then stay for the other.
+    // The configuration files of two processes may give a site and a feed the same name. If one of the two is removed,
+    // the items stay, because the other still has that name.
     let namesakes = rows::with_keys(&mut write.session, &[name_key(definition.kind, name)]).await?;
     let is_shared = namesakes.iter().any(|row| row.body.exists() && row.body.name == *name);
     let ids: Vec<String> = write.session.run(PRESENT, &[name, &STEP_ITEMS]).await?.column()?;

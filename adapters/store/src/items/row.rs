@@ -1,4 +1,13 @@
 //! Reads and writes the rows of `items`.
+//!
+//! Beside an item's content, a row has:
+//!
+//! - *Notes*: what the item's past has left, such as its old price and when it was gone. They are current while
+//!   `summarized_at_ms` equals `stored_at_ms`.
+//! - *Derived* columns for sorting, searching and matching, such as `sort_title` and `gtin`. They are current while
+//!   `derived_at_ms` equals `stored_at_ms`.
+//!
+//! An earlier release moves `stored_at_ms` without writing these columns. `Store::catch_up_items` then fills them in.
 
 use std::{
     collections::BTreeMap,
@@ -28,7 +37,7 @@ const SELECT: &str = "
         gone_at_ms, old_price, price_changed_at_ms, price_change, last_known, retired_at_ms, sort_title, gtin, mpn
     FROM items WHERE id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
 
-/// `summarized_at_ms` equals `stored_at_ms` while the notes are current. Releases before 0.2 write no notes.
+/// Inserts items, or replaces their rows.
 const WRITE_ALL: &str = "
     INSERT INTO items (id, site, url, title, fields, scraped_at_ms, stored_at_ms, revision, gtin, search_text, sort_title,
         price_currency, price_micros, confirmed_at_ms, gone_at_ms, old_price, price_changed_at_ms, price_change,
@@ -53,8 +62,10 @@ const WRITE_ALL: &str = "
         excluded.mpn, excluded.stock, excluded.fingerprint, excluded.summarized_at_ms, excluded.derived_at_ms,
         excluded.term)";
 
-/// For items whose keys stay. SQLite rewrites each index on a column that a statement names, and it updates in the order of
-/// the table, as its text index needs.
+/// Updates items whose *keys* stay the same: `site`, `sort_title`, `gtin`, `mpn` and `gone_at_ms`.
+///
+/// The statement leaves these columns out, because SQLite rewrites each index on a column that a statement names. SQLite
+/// also runs an UPDATE in the order of the table, as its text index needs.
 const WRITE_VALUES: &str = "
     UPDATE items SET url = later.url, title = later.title, fields = later.fields, scraped_at_ms = later.scraped_at_ms,
         revision = later.revision, search_text = later.search_text, price_currency = later.price_currency,

@@ -19,8 +19,8 @@ use crate::query::value;
 use crate::store::Store;
 use crate::write::Write;
 
-/// Returns up to 500 items that an earlier release has written. Such a release moves `stored_at_ms`, but not the times of
-/// the derived columns and of the notes.
+/// Returns up to 500 items that an earlier release has written. Such a release moves `stored_at_ms`, but neither
+/// `derived_at_ms` nor `summarized_at_ms`: see the module `row`.
 const BEHIND: &str = "
     SELECT id, summarized_at_ms IS NULL OR summarized_at_ms <> stored_at_ms AS has_old_notes,
         (SELECT MAX(id) FROM changes WHERE item_id = items.id) AS change_id

@@ -19,6 +19,8 @@ use crate::notices::lifecycle::{self, Observation};
 use crate::query::value;
 use crate::store::Store;
 
+/// Adds the link of a feed, or replaces it if the link or the feed's settings have changed.
+///
 /// After a change, the file is fetched at once. It is stored again only if it differs, or retention has deleted it.
 const DEFINE: &str = "
     INSERT INTO list_links (feed, link, settings, defined_at_ms) VALUES ($1, $2, $3, $4)
@@ -26,7 +28,8 @@ const DEFINE: &str = "
         error = NULL, validators = '{}', sha256 = (SELECT sha256 FROM files WHERE files.sha256 = list_links.sha256)
     WHERE list_links.link <> $2 OR list_links.settings <> $3";
 
-/// A link without failures waits no longer than its interval, unless an earlier release has had a clock that was ahead.
+/// Makes a link without failures due at `$2` at the latest, which is one interval from now. An earlier release may have
+/// stored a later time, if its clock was ahead.
 const LIMIT_WAIT: &str = "UPDATE list_links SET due_at_ms = $2 WHERE feed = $1 AND due_at_ms > $2 AND failures = 0";
 
 const DUE: &str = "

@@ -2,6 +2,10 @@
 //!
 //! One long transaction would delay all other writes, and the promotion of the next leader. So the first step commits the
 //! decision to store the list, and each step notes how far it has come. Any later leader continues from there.
+//!
+//! The *reader* is the code that turns a list into items, and each release has another version of it. After an upgrade, a
+//! row may differ from its item only because it is read differently. `former` and `reader_since_ms` serve to tell that
+//! from a change by the supplier: see `symphony_model::change::reading`.
 
 use symphony_model::{
     alert::{Notice, Rules},
@@ -41,9 +45,9 @@ pub struct ListStep<'a> {
     pub rows: Vec<(u32, Item)>,
     /// Ids of items that the list lacks.
     pub gone: Vec<String>,
-    /// What the feed remembers of the list, if that is complete after this.
+    /// What the feed remembers of the list. Only the last step has it.
     pub end: Option<LastList>,
-    /// The list before this one, if another version has read it.
+    /// The list before this one, if another version of the reader has read it.
     pub former: Option<&'a FormerList>,
     /// [`LastList::reader_since_ms`] of the list before this one.
     pub reader_since_ms: Option<i64>,
@@ -84,7 +88,9 @@ impl Store {
 
         // The clock may have been set back since.
         let reader_since_ms = reader_since_ms.map(|since_ms| since_ms.min(list.started_at_ms));
-        // A list of changes leaves most items as the other version has read them.
+        // A list of changes names only a few items, so the others stay as an earlier reader has read them. The feed
+        // therefore remembers when the present reader began: with this list, if there is a `former` one. A whole list has
+        // all items, and needs no such time.
         let reader_since_ms =
             former.map(|_| list.started_at_ms).or(reader_since_ms).filter(|_| list.settings.changes_only);
         let reading = ListReading { rules, fields, former, reader_since_ms, old_numbers };
@@ -168,6 +174,7 @@ impl ListReading<'_> {
 
         let to_arrival = |mut item: Item| {
             let stored = update.states.get(&item.id);
+            // Without a `reader_since_ms` this is false, because `None` is less than any `Some`.
             let has_other_reader = stored.is_some_and(|stored| Some(stored.item.scraped_at_ms) < reader_since_ms);
             let cause = match former {
                 Some(former) => former.cause_of_row(&item, stored.is_some()),
@@ -176,7 +183,8 @@ impl ListReading<'_> {
             let fields = fields.map(|fields| fields.trim(&mut item));
             let differs = update.complete_row(&mut item, fields.as_deref());
             let reading = ItemReading { cause, ..ItemReading::default() };
-            // The time of an unchanged row records that this version has read it.
+            // An unchanged row of an earlier reader is stored too. Its new time records that the present reader has read
+            // it.
             (differs || has_other_reader).then_some(Arrival { item, kind: MessageKind::New, reading })
         };
 

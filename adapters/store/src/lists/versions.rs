@@ -14,7 +14,8 @@ use crate::write::Write;
 /// Most lists that one transaction deletes.
 const FORGOTTEN_MAX: usize = 100;
 
-/// The latest come first, so that the search for a newer one ends soon. PostgreSQL reads no JSON with a NUL.
+/// Returns the lists of the feed `$1`. The latest come first, so that the search for a newer one ends soon. `replace` is
+/// there because PostgreSQL reads no JSON with a NUL.
 const VERSIONS: &str = r"
     SELECT id, state, modified_at_ms, arrived_at_ms, COALESCE(arrival_order, arrived_at_ms) AS arrival_order,
         MIN(id) OVER (PARTITION BY path) AS path_id,
@@ -25,7 +26,8 @@ const VERSIONS: &str = r"
 const FEEDS_WITHOUT_FILES: &str = "
     SELECT DISTINCT feed FROM price_lists WHERE NOT EXISTS (SELECT 1 FROM files WHERE files.sha256 = price_lists.sha256)";
 
-// These name the state that was read, because an operator may have changed it since.
+// The next four change the list `$1` only if it still has the state `$2`, because an operator may have changed the state
+// since it was read.
 const RENEW: &str = "
     UPDATE price_lists SET settings = $3, state = 'waiting', attempts = 0 WHERE id = $1 AND state = $2 AND settings <> $3";
 const READ_AGAIN: &str = "UPDATE price_lists SET state = 'waiting', attempts = 0 WHERE id = $1 AND state = $2";
@@ -72,7 +74,7 @@ impl Store {
     }
 }
 
-/// Marks the lists of a feed as outdated that wait for an operator in vain.
+/// Marks the held and refused lists of a feed as outdated if a newer one is stored. They need no operator any more.
 pub(crate) async fn outdate(write: &mut Write, feed: &str) -> Result<(), DatabaseError> {
     for (id, state) in chosen(&mut write.session, feed, ListVersion::is_overtaken).await? {
         write.session.run(OUTDATE, &[&id, &state.name()]).await?;
@@ -80,7 +82,8 @@ pub(crate) async fn outdate(write: &mut Write, feed: &str) -> Result<(), Databas
     Ok(())
 }
 
-/// Marks the list before this one as outdated if it has the same state, unless it has changes of its own.
+/// Marks the list before this one as outdated if it has the same state. A list with `changes_only` stays, because the
+/// later list need not repeat its changes.
 pub(crate) async fn replace_repeated(write: &mut Write, list: &PriceList) -> Result<(), DatabaseError> {
     let lists = list_all(&mut write.session, &list.settings.name).await?;
     let before = lists.iter().find(|other| other.id < list.id).filter(|before| before.state == list.state);

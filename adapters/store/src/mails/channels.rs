@@ -57,7 +57,8 @@ impl Store {
         })
     }
 
-    /// Gives the receivers of an earlier release the lowest revision, so that their loss shows too.
+    /// Gives the receivers that an earlier release has stored the revision 0. Without any revision, a manager could not
+    /// notice that the database has lost them.
     pub async fn begin_receiver_revisions(&self) -> Result<(), DatabaseError> {
         let insert = "INSERT INTO preferences (name, value) VALUES ($1, '0') ON CONFLICT (name) DO NOTHING";
         self.write_for_current_leader().await?.finish(insert, &[&REVISION]).await.map(drop)

@@ -1,4 +1,11 @@
 //! Compares sources. Their offers are read once, and then kept current by the changes since.
+//!
+//! The offers are kept in memory, with the id of the latest change that they include. Each comparison reads the items of
+//! the later changes again, and adds the sources that are missing. It starts afresh instead if:
+//!
+//! - more than 20,000 changes have come since, retention has deleted some of them, or the database has gone back;
+//! - items have moved to another product or site without a change, which raises the counter `regrouped`;
+//! - a source is missing, and the memory has 250,000 offers or more already.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -35,8 +42,8 @@ const SITES_AT_ONCE: usize = 250;
 const UNNAMED: &str =
     "site, gtin, mpn, (SELECT product FROM matches WHERE item_id = items.id), price_currency, price_micros, stock, url";
 
-/// The items that lead from a manufacturer's number to a GTIN, of other sites than `$1`, after the number `$2` and the
-/// id `$3`.
+/// Finds up to `$4` items that have both a manufacturer's number and a GTIN, and so link the two. It skips the sites
+/// `$1`, and continues after the number `$2` and the id `$3`.
 const LINKING: &str = "
     FROM items WHERE mpn IS NOT NULL AND gone_at_ms IS NULL AND gtin IS NOT NULL AND (mpn, id) > ($2, $3)
     AND site NOT IN (SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)) ORDER BY mpn, id LIMIT $4";
@@ -99,7 +106,7 @@ impl Store {
         self.with_offers(columns, |table, columns| table.rank(columns, None, usize::MAX).positions).await
     }
 
-    /// Returns the rows of some of those.
+    /// Returns the rows of the products at these `positions`, which come from `compared_positions`.
     pub async fn compared_products(
         &self,
         columns: &Arc<Columns>,
@@ -175,6 +182,7 @@ impl Store {
             let select = format!("SELECT {} {OF_SITES}", matching::COLUMNS);
             let values = Values::new(&[&value::keys(sites.iter())?, &PAGE_LEN])?;
             let rows: Vec<CandidateRow> = self.session().await?.run_composed(select, values).await?.all()?;
+            // A full page may have left offers out. It is then dropped, and the sites are read one by one.
             if rows.len() < PAGE_LEN {
                 return rows.into_iter().try_for_each(|row| add(table, row));
             }

@@ -63,7 +63,9 @@ impl Store {
                 let Some(other) = read(&mut write.session, other_id).await? else {
                     return write.commit().await.map(|()| false);
                 };
-                // With a key from an item's numbers, later offers with these numbers join by themselves.
+                // All items of both products get one key. The best is a GTIN or a manufacturer's number, because later
+                // offers with that number then join by themselves. Next comes a key from an earlier choice, and last a
+                // new one.
                 let is_number = |it: &&Numbers| it.key().is_some_and(|key| !product::is_chosen(key));
                 let both = [&other.numbers, &own.numbers];
                 let key = both.into_iter().find(is_number).or(both.into_iter().find(|it| it.key().is_some()));

@@ -72,6 +72,7 @@ impl Session {
             heavy::admit().await;
         }
 
+        // How many rows of the average weight fill half of `max`. If 10 rows had 1 MB and `max` is 2 MB, that is 10.
         let half_of = |max: usize, used: usize| (max / 2).saturating_mul(count).checked_div(used).unwrap_or(usize::MAX);
         let len_next = half_of(max.bytes, weight.bytes).min(half_of(max.values, weight.values)).max(1);
         Ok(FirstRows { is_cut: answer.is_cut, len_next, rows: Rows(answer).all()? })

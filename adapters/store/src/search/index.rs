@@ -22,7 +22,8 @@ pub(crate) struct Estimate {
     /// Items that the index finds: counted up to a limit, or estimated from a sample. `i64::MAX` if the index covers no
     /// condition.
     pub(crate) matches: i64,
-    /// What should not be searched in the index, because many items have it. Other terms of the search leave fewer.
+    /// The terms that are not looked up in the index, because more than twice as many items have them as have the rarest
+    /// term. They are only checked on the items that the other terms find.
     pub(crate) common: Vec<Term>,
 }
 
@@ -121,7 +122,8 @@ fn ids(values: &mut Values, filter: &Filter, common: &[Term]) -> Result<String, 
             Term::Word(word) => Some(word),
             Term::Field(field) => {
                 plain.push(format!("names ? {}", values.bind(&field)?));
-                // The ends of its line give even a short value trigrams.
+                // The value has a line of its own in the item's text. With the two line breaks, even a value of one
+                // letter is long enough for a trigram.
                 filter.value_in_text().map(|value| format!("\n{value}\n"))
             }
         };
@@ -135,7 +137,8 @@ fn ids(values: &mut Values, filter: &Filter, common: &[Term]) -> Result<String, 
     Ok(if amounts.is_empty() { plain } else { amounts.iter().map(either).collect::<Vec<_>>().join(" INTERSECT ") })
 }
 
-/// Returns SQLite's query for the numbers of the candidates. With the order, it merges its parts while it reads them.
+/// Returns SQLite's query for the row numbers of the candidates. The `ORDER BY` lets SQLite merge the parts of the query
+/// while it reads them.
 fn numbers(values: &mut Values, filter: &Filter) -> Result<String, DatabaseError> {
     let phrase = |column: &str, text: &str| format!("{column} : \"{}\"", text.replace('"', "\"\""));
     let mut select = |table: &str, expression: String| {
@@ -148,7 +151,7 @@ fn numbers(values: &mut Values, filter: &Filter) -> Result<String, DatabaseError
     for amount in amounts {
         let word = select("words", phrase("search_text", &amount))?;
         let amount = select("amounts", phrase("amounts", &amount))?;
-        // SQLite reads a compound from the left.
+        // SQLite evaluates UNION and INTERSECT from left to right, so every UNION but the first needs a subquery.
         parts.push(if parts.is_empty() {
             format!("{word} UNION {amount}")
         } else {

@@ -6,6 +6,10 @@
 //!
 //! The indexes of the orders begin with the site, and present and gone items have one each. So a list is merged from
 //! ranges of these indexes: one or two for each of its sites.
+//!
+//! For example, a search over four sites has 30,000 matches, which is too many for the text index. Each range then has a
+//! window of its next 2,500 items. The page ends at the latest where the first of these windows ends, because that range
+//! may have unread matches after it.
 
 use symphony_model::{
     item::weight::Weight,
@@ -43,9 +47,10 @@ pub(crate) struct ItemList<'a> {
     store: &'a Store,
     filter: Filter,
     hides_gone: bool,
-    /// The order that the selection asks for. It leaves out items that have no place in it.
+    /// The order that the selection asks for. It leaves out items that have no place in it, such as those without a price
+    /// in an order by price.
     pub(crate) sort: Order,
-    /// The order in which the items are read.
+    /// The order in which the items are read. It equals `sort`, except in a scan, which reads by id.
     pub(crate) order: Order,
 }
 
@@ -114,7 +119,8 @@ impl<'a> ItemList<'a> {
         let has_more = is_cut || rows.len() > limit;
         let mut rows: Vec<_> = rows.into_iter().take(limit).map(row::read).collect::<Result<_, _>>()?;
         let mut next = rows.last().filter(|_| has_more).map(|(_, position)| position.clone());
-        // A full page from a single range lies within its window.
+        // Cut the page where the first window ends. A full page from a single range needs no cut, because it lies within
+        // its window.
         if let Some(ranges) = windows.filter(|ranges| !has_more || ranges.len() > 1)
             && let Some(end) = self.end_of_window(&mut session, &ranges, after).await?
             && next.as_ref().is_none_or(|last| self.order.compare(&end, last).is_lt())
@@ -136,7 +142,7 @@ impl<'a> ItemList<'a> {
         let dialect = self.store.dialect;
         let mut others = self.scope(values)?;
         others.extend(after.map(|after| self.order.is_after(values, after)).transpose()?);
-        // IS TRUE keeps the planner from the indexes of the orders.
+        // IS TRUE hides these conditions from the indexes of the orders, so that the planner uses the text index.
         let mut conditions: Vec<_> = others.iter().map(|condition| format!("({condition}) IS TRUE")).collect();
         conditions.extend(matching(values, dialect, &self.filter)?);
         conditions.push(index::condition(&dialect.text_index, values, &self.filter, common)?);

@@ -54,7 +54,8 @@ impl Store {
         let after = query.cursor.as_deref().unwrap_or_default();
         let rows: Vec<Row> = self.read(BY_NAME, &[&kind.name(), &after, &(limit + 1)]).await?.all()?;
         let mut found: Vec<_> = rows.into_iter().map(|row| row.body).collect();
-        // The page ends where one of its two parts does.
+        // A page of sites has two parts: the definitions, and the names that only items have. Each part is read up to the
+        // limit, so the page must end where the first of them is cut off.
         let mut end = None;
         if kind == Kind::Site {
             let names: Vec<String> = self.read(WITH_ITEMS, &[&after, &(limit + 1)]).await?.column()?;

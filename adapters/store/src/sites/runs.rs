@@ -17,7 +17,7 @@ const SELECT: &str = "
         digest_due_at_ms AS summary_due_at_ms
     FROM sites WHERE name = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
 
-/// The earlier time for the summary stays.
+/// Writes the rows of some sites. If a summary is due already, the earlier of the two times stays.
 const SAVE: &str = "
     INSERT INTO sites (name, started_at_ms, stored_at_ms, judged_at_ms, result_started_at_ms, result, digest_due_at_ms,
         condition, overdue_at_ms, digested)

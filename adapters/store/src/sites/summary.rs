@@ -1,4 +1,9 @@
 //! Reports the changes of a site after each run. The released columns call this summary a digest.
+//!
+//! A summary covers the site's changes whose ids are above its column `digested`. With several managers, the result of a
+//! run may overtake its items. So the summary waits until as many changes are stored as the result has counted, but no
+//! longer than `SiteRuns::STRAGGLERS_MS`. Its examples and counts leave out *corrections*: changes that come only from a
+//! new version of the code that reads the source.
 
 use serde::Deserialize;
 use symphony_model::{
@@ -26,7 +31,8 @@ const DUE: &str = "
 
 const COUNT: &str = "SELECT COUNT(*) FROM changes WHERE site = $1 AND kind = $2 AND id > $3 AND id <= $4";
 
-// These leave out corrections, and the retired items, which have not left their site.
+// The next two leave out corrections, and the retired items, which have not left their site. `IN ($1, $1)` makes
+// PostgreSQL use the index of the site: see `changes::history`.
 const COUNT_REPORTED: &str = "
     SELECT COUNT(*) FROM changes
     WHERE site = $1 AND kind = $2 AND id > $3 AND id <= $4
@@ -37,8 +43,11 @@ const FIRST_REPORTED: &str = "
     AND CAST(detail AS JSON) ->> 'correction' IS NULL AND (kind <> 'gone' OR CAST(detail AS JSON) ->> 'retired' IS NULL)
     ORDER BY site, id LIMIT $5";
 
-/// Putting the JSON of each change together is slow, so this tells whether that is needed.
-/// A packed change has a title, and its `detail` has the members that have no column, each after a comma.
+/// Finds a correction among the changes. Only if there is one is `COUNT_REPORTED` needed, which is slow, because it puts
+/// the JSON of each change together.
+///
+/// A packed change has a title, and its `detail` has the members that have no column, each after a comma. The dummy
+/// member before them makes that a JSON object.
 const ANY_CORRECTION: &str = r#"
     SELECT id FROM changes_packed WHERE site = $1 AND kind = $2 AND id > $3 AND id <= $4 AND detail <> ''
     AND CAST(CASE WHEN title IS NULL THEN detail ELSE '{"":0' || detail || '}' END AS JSON) ->> 'correction' IS NOT NULL
@@ -48,7 +57,9 @@ const CLOSE: &str = "
     UPDATE sites SET digested = $3, digest_due_at_ms = NULL, is_known = is_known | $4
     WHERE name = $1 AND digested = $2 AND COALESCE(result_started_at_ms, 0) = $5";
 
-/// The list of all kinds lets the search use the index. A leader of an earlier release needs a summary to release alerts.
+/// Cancels the summaries of the sites `$1` that have no new change. Listing all kinds lets the search use the index.
+///
+/// A site with a waiting alert keeps its summary, because a leader of an earlier release needs one to release alerts.
 const SKIP_EMPTY: &str = "
     UPDATE sites SET digest_due_at_ms = NULL
     WHERE name = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))

@@ -15,7 +15,8 @@ use crate::transfer::copy::export;
 /// A backup must not bring back a login that has ended since, nor a link that was used.
 const END_LOGINS: &str = "DELETE FROM credentials WHERE kind IN ('login', 'invitation')";
 
-/// Makes the next change skip the ids that the lost history may have had.
+/// Makes the next change skip the ids that the lost history may have had. `changes::history` takes a `home` that it has
+/// not written itself as the sign of a restore.
 const NOTE_RESTORE: &str = "UPDATE change_ids SET home = -1";
 
 /// Gives a database that never had a leader a fence, which every write needs. Each leader has a higher term.

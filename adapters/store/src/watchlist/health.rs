@@ -155,7 +155,8 @@ impl Products<'_> {
         rows.into_iter().filter_map(view).collect()
     }
 
-    /// Returns who hears of a product's problems. Those who wait for its alerts hear that none can come.
+    /// Returns who hears of a product's problems: the usual recipients, and all who wait for its alerts, because no alert
+    /// can come while the problem lasts.
     pub(super) fn recipients(&self, name: &str, watches: &[Watch]) -> Vec<Recipients> {
         let rule = self.rules.product_alert(name);
         let mut recipients = vec![Recipients::default()];

@@ -38,6 +38,7 @@ pub(super) async fn read_or_create(write: &mut Write, site: &TrackedSite) -> Res
     let result = runs::read(&mut write.session, &site.name).await?.and_then(|runs| runs.result);
 
     let unread = result.as_ref().filter(|result| result.errors == 0).map_or(&[][..], |result| &result.unread);
+    // The site's items may include some that are not this product. Those are retired, and stay out of its history.
     let strangers = strangers(site, &facts.items, &facts.changes, unread);
     facts.items.retain(|item| !strangers.contains(&item.id));
     facts.changes.retain(|change| !strangers.contains(&change.item_id));
@@ -94,6 +95,7 @@ pub(super) async fn facts(session: &mut Session, name: &str, after: i64) -> Resu
     let changes = changes(session, name, after).await?;
     // Retention may run meanwhile, so its bound is read last.
     let deleted = history::bounds(session).await?.deleted;
+    // At the limit, older changes may be left unread. They then count as deleted, like those that retention has taken.
     let left_out = changes.first().filter(|_| changes.len() >= CHANGES_MAX as usize).map_or(0, |first| first.id - 1);
     Ok(StoredFacts { items, changes, deleted_change_id: deleted.max(left_out) })
 }

@@ -88,7 +88,8 @@ async fn send_notices(
     Ok(())
 }
 
-/// Gives the watches of the item that has counted `before` to the one that counts now, unless it is among the `items`.
+/// Moves the watches from the item whose price has counted `before` to the item whose price counts now. They stay if the
+/// former item is still among the present `items`.
 pub(super) async fn move_watches(
     write: &mut Write,
     before: &Product,

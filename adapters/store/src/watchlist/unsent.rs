@@ -1,4 +1,4 @@
-//! Withdraws the notices about products that have not left, and whose problem is over or may be.
+//! Withdraws the notices about products that still wait in the outbox, and whose problem is over or may be.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
