@@ -198,12 +198,12 @@ impl WebClient {
         check(send(self.client.get(join(base_url, "/readyz")).timeout(LEADER_TIMEOUT)).await?).await.map(drop)
     }
 
-    /// Returns the state of each dependency of a process, also if that is not ready: `GET /readyz`.
+    /// Returns the state of each dependency of a process, also if the process is not ready: `GET /readyz`.
     pub async fn health(&self, base_url: &str) -> Result<Report, ClientError> {
         read(send(self.client.get(join(base_url, "/readyz")).timeout(LEADER_TIMEOUT)).await?).await
     }
 
-    /// Works like [`Self::health`], and sends the token. Without that, a private server does not show its errors.
+    /// Works like [`Self::health`], and sends the token. Without the token, a private server does not show its errors.
     #[doc(hidden)]
     pub async fn health_with_token(&self, base_url: &str) -> Result<Report, ClientError> {
         let request = self.authorized(self.client.get(join(base_url, "/readyz"))).timeout(LEADER_TIMEOUT);

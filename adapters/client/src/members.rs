@@ -49,8 +49,8 @@ impl WebClient {
         read(check(send(request).await?).await?).await
     }
 
-    /// Replaces that value, and returns when the members have agreed: `PUT /v1/value`. With a `term`, it is refused in
-    /// any other.
+    /// Replaces the shared value, and returns when the members have agreed: `PUT /v1/value`. With a `term`, the request is
+    /// refused in any other term.
     ///
     /// # Errors
     /// As [`Self::set_member`].

@@ -176,7 +176,8 @@ pub struct Driver {
 #[derive(Clone, Debug)]
 pub struct Commander {
     requests: mpsc::WeakSender<Request>,
-    /// It has no bound, because a destructor sends to it. Each call has at most three reports on their way.
+    /// This channel has no bound, because a destructor sends to it and cannot wait. Each call of `try_while_leading` has at
+    /// most three reports on their way.
     reports: mpsc::UnboundedSender<WorkReport>,
     status: watch::Receiver<Status>,
     retirement: watch::Receiver<Option<Retirement>>,

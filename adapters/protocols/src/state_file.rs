@@ -64,6 +64,7 @@ pub struct Store {
     path: PathBuf,
     file: File,
     sequence: u64,
+    /// False after a failed save. The next save then writes a new file.
     intact: bool,
     /// Whether a slot is in the format of release 0.0.
     has_old_slot: bool,
@@ -218,6 +219,7 @@ fn lock(file: &File, path: &Path) -> Result<(), StoreError> {
 }
 
 fn check_kept(file: &mut File, path: &Path, slot: u64, state: &State, sequence: u64) -> Result<(), StoreError> {
+    // `==` on states ignores the promise.
     let is_same = |kept: &State| kept == state && kept.promise() == state.promise();
     match read_slot(file, slot) {
         Slot::Valid { sequence: number, state: kept, .. } if number == sequence && is_same(&kept) => Ok(()),

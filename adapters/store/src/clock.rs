@@ -1,4 +1,10 @@
 //! The log of the database's clock, and the deadlines that follow its steps.
+//!
+//! A *step* is a change of the clock in which no time has passed, as when somebody sets it. The leader saves its *readings*
+//! of the clock, and the steps that it has found between them.
+//!
+//! Deadlines are stored as times of this clock. If it is set back by an hour, a mail that was due in a minute would wait
+//! for 61 minutes. So a step back moves the stored deadlines back by the same amount.
 
 use std::time::Duration;
 
@@ -23,8 +29,9 @@ const SAVE: &str = "
     INSERT INTO clock (id, read_at_ms, steps) VALUES (1, $1, $2)
     ON CONFLICT (id) DO UPDATE SET read_at_ms = $1, steps = $2";
 
-/// These follow a step back by `-$2` milliseconds to the time `$1`. A deadline that was set between the step and its
-/// discovery comes early, which loses nothing.
+/// Move the deadlines after a step back. `$1` is the time after the step, and `$2` its negative size in milliseconds.
+///
+/// A deadline that was set between the step and its discovery is moved too. It then comes early, which loses nothing.
 const MOVE_DEADLINES: [&str; 8] = [
     "UPDATE turns SET due_at_ms = due_at_ms + $2 WHERE due_at_ms > $1",
     "UPDATE turns SET rest_until_ms = rest_until_ms + $2 WHERE rest_until_ms > $1",
@@ -33,11 +40,15 @@ const MOVE_DEADLINES: [&str; 8] = [
     "UPDATE alerts SET due_at_ms = due_at_ms + $2 WHERE due_at_ms > $1",
     "UPDATE mails SET due_at_ms = due_at_ms + $2 WHERE state = 'waiting' AND due_at_ms > $1",
     "UPDATE mails SET paused_until_ms = paused_until_ms + $2 WHERE paused_until_ms > $1",
-    // A claim that ends early sends its mail twice. So one that may be new stays: none lasts over five minutes.
+    // A claim that ends early sends its mail twice, so a claim that may have been made after the step must not move. No
+    // claim lasts over five minutes, so only those that end more than six minutes from now are moved.
     "UPDATE mails SET claimed_until_ms = claimed_until_ms + $2 WHERE state = 'waiting' AND claimed_until_ms > $1 + 360000",
 ];
 
-/// `serve` prints its link for the password at the start, often just before the network sets the clock.
+/// Moves invitations with a step in either direction, if that brings their creation closer to the present time `$1`.
+///
+/// `serve` prints its link for the password at the start, often just before the network sets the clock. Without the move,
+/// that link would expire at once.
 const MOVE_INVITATIONS: &str = "
     UPDATE credentials SET created_at_ms = created_at_ms + $2, ends_at_ms = ends_at_ms + $2
     WHERE kind = 'invitation' AND ABS(created_at_ms + $2 - $1) < ABS(created_at_ms - $1)";
@@ -55,7 +66,8 @@ impl Store {
         Ok(log)
     }
 
-    /// Returns the time that the clock showed under the previous leader. Earlier releases tell it only by their runs.
+    /// Returns the time that the clock showed under the previous leader. Earlier releases saved no reading, so the latest
+    /// time in `sites` stands in.
     pub async fn saved_clock_reading(&self) -> Result<Option<i64>, DatabaseError> {
         let select = "SELECT COALESCE((SELECT read_at_ms FROM clock), (SELECT MAX(stored_at_ms) FROM sites))";
         self.read(select, &[]).await?.value()

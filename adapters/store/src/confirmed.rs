@@ -1,7 +1,10 @@
-//! Remembers which changes the database has confirmed to this process, so that `rollback` can miss them later.
+//! Remembers which changes the database has confirmed to this process, so that `rollback` can notice if they are lost.
 //!
 //! A database that goes back loses its latest commits. So it is enough to remember the last change of each unbroken
 //! sequence of ids: if any change of the sequence is lost, that one is.
+//!
+//! Such a remembered change is a *mark*. If this process has committed the changes 1 to 5 and 9 to 12, its marks are 5 and
+//! 12.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -48,7 +51,8 @@ impl ConfirmedChanges {
         self.lock().clone()
     }
 
-    /// Replaces the marks that were checked by the latest change that the check has read. Commits meanwhile keep theirs.
+    /// Replaces the `checked` marks by the `latest` change that the check has read. The marks of commits during the check
+    /// stay.
     pub(crate) fn replace(&self, checked: &[ChangeMark], latest: Option<ChangeMark>) {
         let mut marks = self.lock();
         marks.retain(|mark| !checked.contains(mark) && Some(*mark) != latest);

@@ -27,6 +27,8 @@ const REASONS: &str = "
     FROM (SELECT SUBSTR(reason, 1, 400) AS reason, COUNT(*) AS total, MIN(id) AS id FROM dead_letters GROUP BY 1) AS same
     JOIN dead_letters AS oldest ON oldest.id = same.id ORDER BY same.id";
 
+// Deletes letters that were rejected before `$3`, or are not among the latest `$4`, unless they were rejected before `$2`.
+// A letter without a time counts as rejected at `$1`, which is `i64::MIN`.
 const EXPIRE: Sweep = sweep! {
     change: "
         DELETE FROM dead_letters WHERE id IN",

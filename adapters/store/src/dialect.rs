@@ -1,4 +1,8 @@
 //! All that differs between PostgreSQL and SQLite, except their migrations.
+//!
+//! Statements elsewhere in this crate are written for PostgreSQL. For SQLite, `translate` replaces the `phrases` in their
+//! text, so a statement must spell such a phrase exactly as it is listed here. What cannot be translated that way is a
+//! field of `Dialect`.
 
 use symphony_protocols::sql::Connector;
 
@@ -15,8 +19,8 @@ pub(crate) struct Dialect {
     /// Adds the token of term `$1` and holder `$2` to the transaction, and locks the fence until the transaction ends.
     /// Returns the time in milliseconds, or no row if the token is not the current one.
     pub(crate) take_token: &'static str,
-    /// Waits for the writes in progress, and keeps later ones waiting until the transaction ends. None if every
-    /// transaction does.
+    /// Waits for the writes in progress, and keeps later ones waiting until the transaction ends. None if every transaction
+    /// that writes does that anyway, as in SQLite.
     pub(crate) stop_writes: Option<&'static str>,
     /// Returns the `name` of each table in the list `$1` that is locked against writes, and the `process` with the lock.
     /// None if a lock always covers the whole database.
@@ -97,8 +101,8 @@ static POSTGRES: Dialect = Dialect {
         FROM fence, set_config('symphony.token', $1::bigint || ':' || $2::bigint, true),
             pg_advisory_xact_lock_shared('fence'::regclass::oid::int, 0)
         WHERE resource = 'leader' AND term = $1 AND holder = $2 FOR SHARE OF fence",
-    // FOR SHARE overtakes those who wait for the row, so overlapping writes could hold it for ever. Advisory locks are
-    // granted in order.
+    // Writes lock the row of the fence FOR SHARE, and such a lock overtakes a transaction that waits to update the row. So
+    // overlapping writes could keep that transaction waiting for ever. Advisory locks are granted in order.
     stop_writes: Some("SELECT 1 FROM pg_advisory_xact_lock('fence'::regclass::oid::int, 0)"),
     locked_tables: Some(
         "SELECT relname::text AS name, pid::bigint AS process
@@ -140,7 +144,8 @@ static POSTGRES: Dialect = Dialect {
 
 static SQLITE: Dialect = Dialect {
     phrases: &[
-        // One of the text keys `$1`. With IN, PostgreSQL reads all of a table that has fewer than some ten thousand rows.
+        // Matches one of the text keys `$1`. PostgreSQL gets ANY, because with IN it would read all of a table that has
+        // fewer than some ten thousand rows.
         (
             "= ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))",
             "IN (SELECT value ->> 0 FROM jsonb_each($1))",

@@ -63,9 +63,9 @@ use crate::{finding::Flaw, tls::Tls};
 /// Label of this broker in metrics.
 const NAME: &str = "amqp";
 
-/// First and longest wait before another attempt to connect or subscribe. A connection that lasted longer resets the
-/// backoff.
+/// First wait before another attempt to connect or subscribe.
 const BACKOFF_MIN: Duration = Duration::from_millis(100);
+/// Longest such wait. A connection that has lasted longer than this resets the backoff.
 const BACKOFF_MAX: Duration = Duration::from_secs(10);
 
 /// Longest wait for the answer to one request. RabbitMQ may take seconds to elect the leader of a new queue.
@@ -141,7 +141,7 @@ impl Broker for AmqpBroker {
 
     fn depth(&self) -> BrokerFuture<'_, Depth> {
         Box::pin(async move {
-            // RabbitMQ never blocks the consumers' connection.
+            // Prefer the consumers' connection: RabbitMQ never blocks it, because it publishes nothing.
             let consuming = self.consuming.get().and_then(|link| link.connection().ok());
             let connection = consuming.map_or_else(|| self.publisher.link.connection(), Ok)?;
             in_time(self.publisher.depth(&connection)).await
@@ -224,7 +224,7 @@ impl QueueServer for AmqpBroker {
         Box::pin(in_time(async move {
             let connection = self.publisher.link.connection()?;
             connection.check_blocked()?;
-            // This declares a missing queue. If that fails, so does the mark.
+            // The count is not needed: `depth` declares the queue if it is missing. If that fails, so does the mark.
             let _ = self.publisher.depth(&connection).await;
             mark::set(&connection, &self.topology, mark).await
         }))

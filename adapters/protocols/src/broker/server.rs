@@ -23,8 +23,9 @@ pub trait QueueServer: Send + Sync {
         Duration::ZERO
     }
 
-    /// Subscribes once, as the only consumer. The caller makes sure that the queue has no other, except for
-    /// `dead` ones.
+    /// Subscribes once, as the only consumer. The caller makes sure that the queue has no other live consumer.
+    ///
+    /// `dead` is the number of dead consumers that the server still counts: see `Occupancy::Taken`.
     ///
     /// # Errors
     /// Any, also if another consumer turns out to be there.

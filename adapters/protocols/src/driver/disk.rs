@@ -30,7 +30,7 @@ pub(super) struct Disk {
     writer: Writer,
     /// The latest state that the node has given.
     latest: Option<State>,
-    /// Whether `latest` still has to be written. It has after a failed write, too.
+    /// Whether `latest` still has to be written: it is new, or the last write has failed.
     is_unsaved: bool,
     /// No write starts before this time, because an earlier one has failed.
     retry_at: Instant,

@@ -60,8 +60,8 @@ pub(super) struct EventLoop {
     store_error: Option<String>,
     /// The text of the latest error or panic of the work.
     work_error: String,
-    /// What the program wants: [`Command::Pause`] or [`Command::Resume`]. It is carried out when disk and watchdog
-    /// allow.
+    /// What the program wants: [`Command::Pause`] or [`Command::Resume`]. The node gets `Pause` instead while an operator
+    /// has paused it, or while its state cannot be saved.
     wanted: Command,
     /// The latest reason in the status, and its time.
     reported: (Instant, Reason),
@@ -390,6 +390,7 @@ impl EventLoop {
                 .state()
                 .peers()
                 .iter()
+                // The number of boots is 0 for a peer with which no handshake was completed.
                 .filter(|peer| peer.incarnation.boot.0 > 0)
                 .map(|peer| peer.id)
                 .collect(),

@@ -33,8 +33,9 @@ impl Leadership {
 
     /// Returns how much longer the lease lasts without a renewal; none if it has ended.
     ///
-    /// This time holds even if the work fails, panics or is dropped: no other node works before it is over. Only work
-    /// that returns without an error gives it up, and must stop its timers and threads before.
+    /// This time holds even if the work fails, panics or is dropped: no other node works before it is over. Only work that
+    /// returns without an error gives the rest of this time up. Such work must stop its timers and threads before it
+    /// returns.
     #[must_use]
     pub fn remaining(&self) -> Option<Duration> {
         self.work_deadline.extend_to_lease(|| remaining(self.hold.upgrade()?.as_ref()))

@@ -1,4 +1,14 @@
 //! Chooses the socket address for the datagrams to each node.
+//!
+//! A node's address normally comes from the configuration, or from a change of the members. The datagrams that arrive from
+//! the node help in two cases:
+//!
+//! - The node has both an IPv4 and an IPv6 address. For a second after a fresh datagram, only that datagram's family is
+//!   used.
+//! - The node has no known address. For ten seconds after a datagram, answers go to where it came from.
+//!
+//! A datagram is *fresh* if it cannot be a replay. The address of a fresh datagram is a *source*. The address of any other
+//! authentic datagram, such as a handshake request, is only a *claim*.
 
 use std::{collections::BTreeMap, io, net::SocketAddr};
 
@@ -28,7 +38,8 @@ pub(super) enum Addresses {
     Chosen(watch::Receiver<AddressBook>),
     /// Each has one for IPv4, one for IPv6, or both.
     Resolved(Resolved),
-    /// The same for names from [`super::Settings`]. Nobody keeps those up to date, so a change needs an alarm.
+    /// Like `Resolved`, for names from [`super::Settings`]. Nobody keeps these names up to date, so a member that sends
+    /// from another address raises an alarm.
     Configured(Resolved),
 }
 
@@ -41,8 +52,10 @@ pub(super) struct Routes {
     /// Where and when the latest fresh datagram of each node came from. It stands in for the address of a node that was
     /// just removed, or that was added while this one was away.
     sources: BTreeMap<NodeId, (SocketAddr, Instant)>,
-    /// The same for a later datagram that may be a recording. It must not replace a source, but the node may really
-    /// have restarted there.
+    /// Where and when a later datagram came from that is not fresh.
+    ///
+    /// It may be a replay, so it must not replace the entry in `sources`. But the node may really have restarted at that
+    /// address, so both addresses get the answers.
     claims: BTreeMap<NodeId, (SocketAddr, Instant)>,
     /// When a failed send to each node was logged.
     logged: BTreeMap<NodeId, Instant>,
@@ -104,8 +117,11 @@ impl Routes {
         }
     }
 
-    /// Returns the addresses for the next datagram. A node with two gets it at both, unless it has just been heard over
-    /// one family: it may listen on only one, or the network may carry only one. It drops the duplicate.
+    /// Returns the addresses for the next datagram.
+    ///
+    /// A node with an IPv4 and an IPv6 address gets the datagram at both, because it may listen on only one, or the network
+    /// may carry only one. The node drops the duplicate. If it has just been heard over one family, only that family is
+    /// used.
     fn targets(&self, now: Instant, to: NodeId) -> Candidates {
         let recent = |heard: &BTreeMap<NodeId, (SocketAddr, Instant)>, lifetime| {
             heard.get(&to).filter(|(_, at)| now < *at + lifetime).map(|(source, _)| *source)

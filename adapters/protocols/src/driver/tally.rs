@@ -12,9 +12,9 @@ use crate::compat::RECORD_UNSAVED;
 /// datagrams.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
-/// How long there must be no leader before the log says why, and the interval between two such lines. The reason may
-/// change with every datagram.
+/// How long there must be no leader before the log says why.
 const LEADERLESS_MIN: Duration = Duration::from_secs(1);
+/// The interval between two such lines. The reason may change with every datagram, so not every change is logged.
 const LEADERLESS_LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The metrics of one node. They carry its id, because a process can have several nodes.

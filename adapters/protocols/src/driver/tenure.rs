@@ -1,4 +1,17 @@
 //! Notes who has led, and why each leadership began and ended.
+//!
+//! A *tenure* is the leadership of one node in one term. The election knows that a leader hands over, but not what the
+//! program meant by it. So the driver notes a *motive*. Of several, the first in this list counts:
+//!
+//! 1. What was passed to `explain`, such as "was stopped by an operator".
+//! 2. The node is no longer a voter.
+//! 3. The node cannot work (`rest`).
+//! 4. The node is reluctant to lead (`reluctance`).
+//! 5. Otherwise: another node has a higher priority.
+//!
+//! A tenure that ends without a hand-over or a pause gets the election's reason, such as a lost quorum. But if the time
+//! between two polls (`standstill`) was longer than any lease, the node counts as frozen, because that explains the lost
+//! quorum.
 
 use std::collections::VecDeque;
 
@@ -104,6 +117,7 @@ pub(super) struct Tenures {
     /// See [`Takeover::silent_ms`].
     silence: Option<Duration>,
     observed_at: Instant,
+    /// The longest rest of a lease that was seen at any poll.
     longest_lease: Duration,
     /// The longest time between two polls since this node last had a lease.
     standstill: Duration,
@@ -158,6 +172,7 @@ impl Tenures {
         self.motive.or(not_voter).or(self.rest).or(self.reluctance).unwrap_or(priority)
     }
 
+    /// Updates `led_at` and `silence`, from which the `Takeover` of the next tenure is made.
     fn note_campaign(&mut self, node: &Node<PEERS_MAX, VALUE_MAX>) {
         let has_led = self.latest.back().is_some_and(|last| last.leader == node.id().0);
         let (at, reason) = node.stats().latest;
@@ -168,6 +183,7 @@ impl Tenures {
                 self.led_at = self.led_at.max(Some(at - ago));
             }
             Reason::Campaigned { released_term: None } => self.silence = self.led_at.map(|led_at| at - led_at),
+            // Another leader has handed over to this node: it has led until now, and was never silent.
             Reason::Campaigned { released_term: Some(_) } if !has_led => (self.led_at, self.silence) = (Some(at), None),
             _ => {}
         }

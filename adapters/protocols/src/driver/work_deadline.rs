@@ -16,7 +16,8 @@ pub(super) struct SharedDeadline {
     deadline: Mutex<WorkDeadline>,
 }
 
-/// A run of the work. If it is dropped before [`Self::end_in_order`], the deadline becomes binding.
+/// A run of the work. If it is dropped before [`Self::end_in_order`], the work has failed or was cancelled, and the node
+/// does not release its lease before the deadline.
 pub(super) struct Run<'a> {
     shared: &'a SharedDeadline,
     is_in_order: bool,

@@ -173,7 +173,8 @@ impl FtpTrial {
         Ok(true)
     }
 
-    /// Finds the rights that a server denies before it looks for the file.
+    /// Tries to rename and to download a file that does not exist. A server that checks rights first answers "denied"
+    /// instead of "not found", which shows a missing right.
     async fn try_without_file(&mut self, path: &str) -> Result<(), FtpError> {
         if self.uploads {
             match self.session.rename(path, &name::aside(path)).await {

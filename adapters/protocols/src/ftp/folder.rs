@@ -128,12 +128,13 @@ impl FtpSession {
             }
             EntryKind::Special => folder.others.push((path, "it is a link or a special file")),
             EntryKind::Folder => folder.folders.push(path),
-            // SIZE would not tell, because some servers answer it for folders.
+            // CWD shows whether the entry is a folder. SIZE would not, because some servers answer it for folders.
             EntryKind::Unknown if optional(within(self.timeout, "CWD", self.stream.cwd(&path)).await)?.is_some() => {
                 folder.folders.push(path);
             }
             EntryKind::File | EntryKind::Unknown if !is_wanted(&path) => {}
-            // Commands have this byte twice (RFC 854), which vsftpd and Pure-FTPd do not undo.
+            // In a command, the byte 0xFF is sent twice (RFC 854). vsftpd and Pure-FTPd do not undo that, so they do not
+            // find the file.
             _ if entry.name.contains(r"\xFF") && optional(self.size(&path).await)?.is_none() => {
                 folder.others.push((path, "the server does not accept the byte 0xFF in its name"));
             }

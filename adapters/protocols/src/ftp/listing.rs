@@ -100,7 +100,8 @@ fn unix(line: &str, now: UtcDateTime) -> Option<ListedEntry> {
         b'd' => (EntryKind::Folder, name),
         _ => (EntryKind::Special, name.split_once(" -> ").map_or(name, |(name, _)| name)),
     };
-    // More spaces may align the column, or belong to the name.
+    // If the name begins with a space, the line counts as unreadable: the space may align the column, or belong to the
+    // name.
     let size = Some(size);
     let modified_at_ms = Some(modified_at_ms);
     (!name.starts_with(' ')).then(|| ListedEntry { kind, size, modified_at_ms, ..ListedEntry::named(name) })

@@ -75,6 +75,7 @@ impl FtpSession {
         let path = name::absolute(&self.home, path)?;
         // A server without SIZE may still send the file.
         let size_before = optional(self.size(&path).await)?;
+        // `None` is less than any `Some`, so an unknown size passes.
         if size_before > Some(size_max) {
             return Err(FtpError::TooLarge { what: path, size_max });
         }
@@ -113,6 +114,7 @@ impl FtpSession {
             Ok(()) => self.delete(&aside).await,
             changed => changed,
         };
+        // The file was not deleted. Give it its name back, unless a new upload has taken that name.
         if removed.as_ref().is_err_and(FtpError::keeps_connection) && optional(self.size(&file.path).await)?.is_none() {
             self.rename(&aside, &file.path).await?;
         }
@@ -230,7 +232,7 @@ async fn log_in(settings: &FtpSettings) -> Result<(AsyncRustlsFtpStream, SocketA
         socket.peer_addr().map_err(|source| FtpError::Connection { step: "connection", source })?
     };
     within(timeout, "login", stream.login(&settings.user, &settings.password)).await.map_err(login_failure)?;
-    // After the login, because a password is no name.
+    // Set only after the login: a password is no file name, so a `\xNN` in it must be sent as it is.
     stream.set_encoding(EscapedNames).await;
     if address.is_implicit {
         // Servers that refuse these encrypt data connections without being asked.
@@ -241,7 +243,8 @@ async fn log_in(settings: &FtpSettings) -> Result<(AsyncRustlsFtpStream, SocketA
     Ok((stream, peer))
 }
 
-/// Asks for the features, and chooses binary transfers. The second reply shows that the first was read to its end.
+/// Asks for the features, and chooses binary transfers. A proper reply to TYPE shows that the reply to FEAT was read to its
+/// end.
 async fn negotiate(stream: &mut AsyncRustlsFtpStream, timeout: Duration) -> Result<Features, FtpError> {
     let features = Features::ask(stream, timeout).await?;
     choose_binary(stream, timeout).await?;

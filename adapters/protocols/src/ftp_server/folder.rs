@@ -32,7 +32,10 @@ pub(super) struct Folder {
     root: OwnedFd,
     uploads: OwnedFd,
     next_upload: AtomicU64,
-    /// Shared by changes of one step. Exclusive for an upload that looks at a name before it takes it.
+    /// Guards the names of files.
+    ///
+    /// A rename, a deletion and a replacing upload change a name in one step, and share this lock. Any other upload first
+    /// reads the file that has its name, so it holds the lock exclusively until it has taken the name.
     names: RwLock<()>,
     /// The latest files that an upload has begun to replace.
     outdated: Mutex<VecDeque<FileVersion>>,

@@ -27,7 +27,7 @@ use crate::descriptors;
 
 /// The part of an IPv6 address that identifies a client. A client can choose the other 64 bits.
 const IPV6_PREFIX: u128 = !0 << 64;
-/// The connections of one server may take one file descriptor in so many. The role `dev` runs six servers.
+/// The connections of one server may take an eighth of the file descriptors, because the role `dev` runs six servers.
 const DESCRIPTORS_PART: usize = 8;
 
 /// Returns `wanted` connections, or fewer if they would not leave enough file descriptors for the rest of the process.
@@ -77,6 +77,7 @@ impl Connections {
                 *victim = *task;
             }
         }
+        // The client with the most connections. Among equals, the one whose connection has been without progress longest.
         let most = by_client.into_values().max_by(|one, other| one.0.cmp(&other.0).then(other.1.cmp(&one.1)));
         if let Some(activity) = most.and_then(|(_, _, task)| self.0.remove(&task)) {
             activity.close("full");

@@ -23,11 +23,13 @@ use crate::task;
 
 /// Most readers of one feed. They do not count towards the server's limit of connections, so they displace no request.
 const READERS_MAX: usize = 1200;
-/// Readers get an event in groups, with a pause between groups. Other requests therefore wait for one group at most.
+/// Readers that get an event at the same time. Other requests therefore wait for one such group at most.
 const GROUP_LEN: usize = 16;
+/// Pause between two groups of readers.
 const GROUP_PAUSE: Duration = Duration::from_millis(6);
-/// Time between two routine events, and what each reader adds to it. This limits a feed to 200 writes per second.
+/// Time between two routine events, before the readers are counted.
 const INTERVAL: Duration = Duration::from_secs(1);
+/// What each reader adds to that time: with 200 readers, it is 2 s. This limits a feed to 200 writes per second.
 const INTERVAL_PER_READER: Duration = Duration::from_millis(5);
 /// Longest wait for data from another server's feed. It is longer than the longest interval.
 const SILENCE_MAX: Duration = Duration::from_secs(15);

@@ -16,7 +16,8 @@ use super::{Interfaces, Link, netlink::attribute};
 const HEADER_SIZE: usize = 12;
 
 impl Interfaces {
-    /// Puts the local route of an address on `lo` behind that of its other interface, unless it is there.
+    /// Makes the local route of an address on `lo` the newer of its two routes, by removing and appending it. Does nothing
+    /// if the route of the other interface comes first already.
     pub fn demote_loopback_route(&mut self, ip: Ipv4Addr) -> io::Result<()> {
         if self.link_of_route(ip)? != Some(Link::LOOPBACK) {
             return Ok(());

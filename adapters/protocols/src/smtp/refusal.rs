@@ -3,6 +3,17 @@
 //! SMTP calls every 5xx reply permanent. But many concern the account or the client: a daily limit, a sender that is not
 //! allowed, a missing login. They end when a day passes or an operator changes a setting, and then the same mail can be
 //! sent.
+//!
+//! So `is_final` judges a 5xx reply by these rules. The first that applies decides:
+//!
+//! 1. A refusal of the greeting, the login, the sender or DATA, or a demand for TLS or a login: try again.
+//! 2. The text names the sender or the client: try again.
+//! 3. The enhanced status code is clear: give up for 5.1.1 (bad address), but try again for 5.1.8 (bad sender).
+//! 4. The text has the word "size": give up.
+//! 5. The text names the account: try again. So does a policy (5.7.x) whose text does not name the content.
+//! 6. Otherwise give up.
+//!
+//! For example, `550 5.1.1 User unknown` is final, and `550 Daily quota exceeded` is not.
 
 use std::{error::Error as _, io};
 

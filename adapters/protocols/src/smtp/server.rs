@@ -176,8 +176,9 @@ impl SmtpServer {
 
     /// Sends EHLO and STARTTLS, and returns the socket for the handshake.
     ///
-    /// lettre's own `starttls` takes no verifier of certificates, and lettre returns no socket. So it gets a duplicate,
-    /// and is dropped with all that it has read. Replies that an attacker has sent ahead never count (RFC 3207, 4.2).
+    /// lettre's own `starttls` takes no verifier of certificates, and lettre does not give a socket back. So the socket is
+    /// duplicated first, and lettre's connection is dropped with all that it has read. Replies that an attacker has sent
+    /// ahead therefore never count (RFC 3207, 4.2).
     async fn request_tls(&self, stream: TcpStream, peer: SocketAddr, name: &ClientId) -> Result<TcpStream, MailError> {
         let socket = stream.as_fd().try_clone_to_owned().map_err(|error| self.unavailable(&error))?;
         let mut plain = say_hello(BoundedReplies::new(stream, peer), name).await?;

@@ -7,11 +7,13 @@ use thiserror::Error;
 use super::obstacle::Obstacle;
 use crate::tls::Refusal;
 
-/// SQLite's result codes for a damaged page, and for a damaged header.
+/// SQLite's result code for a damaged page.
 const CORRUPT: u32 = 11;
+/// SQLite's result code for a damaged header.
 const NOTADB: u32 = 26;
-/// Its result codes for a failed operation on the file, and for a full disk.
+/// SQLite's result code for a failed operation on the file.
 const IOERR: u32 = 10;
+/// SQLite's result code for a full disk.
 const FULL: u32 = 13;
 
 /// An error of the database.

@@ -131,7 +131,8 @@ impl Servers {
     /// Returns a connection with [`SETUP`], and why the server is read-only, if it is.
     pub(super) async fn connect_to(&self, server: &Server) -> Result<(Connection, Option<Obstacle>), Obstacle> {
         let mut connection = self.in_time(self.log_in(&server.host)).await?;
-        // This comes before the first setting, which would otherwise stay on a connection of another client.
+        // Check once that no pooler shares sessions between clients. That must come before `SETUP`, whose settings would
+        // otherwise stay on a connection of another client.
         if !server.has_sessions.load(Ordering::Relaxed) {
             let mut other = self.in_time(self.log_in(&server.host)).await?;
             self.in_time(pooler::require_sessions(&mut connection, &mut other)).await?;

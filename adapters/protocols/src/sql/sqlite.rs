@@ -77,8 +77,9 @@ impl SqliteFile {
 
     /// Returns a connection that changes nothing, and needs no right to write.
     ///
-    /// SQLite would create a log even for a reader. A file without one is not in use, and is read without locks instead.
-    /// Set `has_log` accordingly, and check afterwards that a file without a log has not changed.
+    /// SQLite would create a write-ahead log even for a reader. A file without such a log is not in use, so it is read as
+    /// immutable, without locks. `has_log` says whether the log exists. If it does not, check afterwards that the file has
+    /// not changed.
     pub async fn connect_read_only(&self, has_log: bool) -> Result<Connection, Obstacle> {
         let connection = self.options().read_only(true).immutable(!has_log).connect().await;
         Ok(Connection::new(connection.map_err(|error| Obstacle::from(error).at(self.path.display()))?))

@@ -88,7 +88,8 @@ impl Verifier {
         let chain =
             verify_server_cert_signed_by_trust_anchor(&parsed, &self.roots, intermediates, now, self.algorithms.all);
         match chain {
-            // webpki would name the mark of an authority, but the remedy is to trust the certificate.
+            // For a self-signed certificate, webpki would complain that it is marked as an authority. The real remedy is to
+            // trust it, so report an unknown issuer.
             Err(Error::InvalidCertificate(CertificateError::Other(_))) if is_self_issued(certificate) => {
                 Err(CertificateError::UnknownIssuer.into())
             }

@@ -32,15 +32,18 @@ use crate::write::Write;
 /// Most alerts that one mail stands for. They are deleted in one transaction.
 const MAIL_ALERTS_MAX: u32 = 250_000;
 
-/// Most bundles and alerts in one transaction. A long transaction would delay a new leader.
+/// Most bundles in one transaction. A long transaction would delay a new leader.
 const STEP_BUNDLES_MAX: usize = 50;
+/// A transaction takes no further bundle once it has this many alerts, for the same reason.
 const STEP_ALERTS_MAX: u64 = 1_000;
 
 /// Most alerts of a bundle that are read one by one. One statement reads them for all bundles of a transaction.
 const READ_ALERTS_MAX: usize = Bundle::WEBHOOK_ALERTS_MAX as usize;
 
-/// The same for a mail about limits for numbers. All sensors of a table may wobble with each upload, and a long mail would
-/// report them each time.
+/// Most alerts that are read one by one for a mail about limits for numbers.
+///
+/// All sensors of a table may wobble around their limits with each upload. A long mail is not compared with what the
+/// recipients know, so it would report them each time.
 const LIMIT_ALERTS_MAX: usize = 1_000;
 
 /// Returns the hashes that have an alert that is due and not deferred. The inner query lets the clock be read once, so that
@@ -123,7 +126,8 @@ impl Store {
         self.bundle_alerts_for(token, hashes, &[], word).await
     }
 
-    /// Replaces the waiting alerts for the first of some hashes by rows of `mails`. Call it again for the remaining hashes.
+    /// Replaces the waiting alerts by rows of `mails`, for as many of the first `hashes` as fit into one transaction. Call
+    /// it again for the remaining hashes.
     ///
     /// `word` writes the text of a row. People get only what they have not been told; `usual` has the addresses of the usual
     /// recipients. Returns an entry for each hash that is done: the recipients and the number of their alerts, or none if no

@@ -1,6 +1,9 @@
 //! Remembers what each person has been told, and leaves that out of later mails and messages.
 //!
 //! The table `told_news` has a row for each receiver and reported change. The columns `subject` and `receiver` hold hashes.
+//!
+//! One reported change is a piece of *news*. Its *subject* is what it is about: the page and title of the item, or else its
+//! id. This module reads and writes the table. `model/src/alert/told.rs` decides what is left out.
 
 use std::collections::HashMap;
 

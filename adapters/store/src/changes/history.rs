@@ -2,6 +2,11 @@
 //!
 //! Ids rise in the order of the commits. So a reader that has seen an id has seen all lower ones, whichever leader wrote
 //! them, and an id is all that a cursor needs. They have gaps only where the database was restored.
+//!
+//! A restore loses the latest changes, but readers may still have their ids. So the first change after a restore skips ids.
+//! The column `home` of `change_ids` reveals the restore. It holds PostgreSQL's number (OID) for the table
+//! `changes_packed`, and a restore from a dump gives the table another number. In SQLite, the number is always 0.
+//! Symphony's own restore sets `home` to -1 in both.
 
 use serde::Deserialize;
 use symphony_model::{
@@ -22,8 +27,8 @@ pub(crate) const EXAMPLES_MAX: u32 = 500;
 /// Most changes that [`before`] returns.
 const EARLIER_MAX: u32 = 200;
 
-/// Ids that are skipped after a restore, beside one for each millisecond since the latest change. The lost history has had
-/// fewer, so its ids are not used again.
+/// Ids that are skipped after a restore, plus one for each millisecond since the latest change was stored. The lost history
+/// has had fewer changes than that, so none of its ids is used again.
 const RESTORE_GAP: i64 = 1_000_000;
 
 const LOCK: &str =
@@ -37,15 +42,19 @@ const WITH_IDS: &str = "
 
 // The first `$3` changes above `$1` and up to `$2`, of the site `$4`, the kind `$5` and the item `$6`.
 //
-// With `site = …`, PostgreSQL would rather walk the primary key, and read the whole table for a site that has only old
-// changes. IN keeps the column in the order, which only its own index provides. A comparison of rows would not limit the
-// range of the index in either database.
+// `site IN ($4, $4)` is no mistake. With `site = $4`, PostgreSQL would drop the column from ORDER BY and walk the primary
+// key, which reads the whole table for a site that has only old changes. With IN, the column stays in ORDER BY, and only
+// the index on that column provides this order. The same goes for `kind` and `item_id`. A comparison of rows would not
+// limit the range of the index in either database.
+//
+// `between` replaces each ` ASC` by ` DESC` to read the latest changes first.
 const OF_ALL: &str = "
     SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
     WHERE id > $1 AND id <= $2 ORDER BY id ASC LIMIT $3";
 const OF_KIND: &str = "
     SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
     WHERE kind IN ($5, $5) AND id > $1 AND id <= $2 ORDER BY kind ASC, id ASC LIMIT $3";
+// PostgreSQL's index by kind leaves out the kind `changed`, so this query is ordered by the primary key alone.
 const CHANGED: &str = "
     SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
     WHERE kind = $5 AND id > $1 AND id <= $2 ORDER BY id ASC LIMIT $3";

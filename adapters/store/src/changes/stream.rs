@@ -13,7 +13,10 @@ use crate::query::cursor;
 use crate::query::session::FirstRows;
 use crate::store::Store;
 
-/// Looks at as many of the oldest changes as one transaction may delete. Those from the time `$1` on are young.
+/// Looks at the oldest 2,000 changes, which one transaction may delete.
+///
+/// Returns the `last` of their ids, the first of them that was stored at the time `$1` or later (`young`), and the first
+/// change that any alert waits for (`awaited`).
 const OLDEST: &str = "
     SELECT MAX(id) AS last, MIN(CASE WHEN stored_at_ms >= $1 THEN id END) AS young,
         (SELECT MIN(change_id) FROM alerts) AS awaited
@@ -39,6 +42,7 @@ impl Store {
         let limit = cursor::limit(query.limit)?;
         let mut session = self.session().await?;
         let Bounds { deleted, last } = history::bounds(&mut session).await?;
+        // A cursor is `now`, `ID`, `ID.MARK`, or `-N` for the latest N changes. Without one, the feed begins at the oldest.
         let (after, mark) = match query.cursor.as_deref() {
             None => (deleted, None),
             Some("now") => (last, None),
@@ -53,7 +57,8 @@ impl Store {
                 },
             },
         };
-        // An id without a change is in the gap that a restore has left.
+        // Refuse a cursor of another history. Either its id has no change although retention has not reached it, so it is
+        // in the gap that a restore has left. Or the change with this id was stored at another time than the mark says.
         let found = history::stored_at_ms(&mut session, after).await?;
         if found.map_or(after > deleted, |found| mark.is_some_and(|mark| mark != found)) {
             return Ok(None);
@@ -94,6 +99,7 @@ impl Store {
     pub async fn delete_changes(&self, token: &Token, before_ms: i64) -> Result<u64, DatabaseError> {
         let oldest = self.read(OLDEST, &[&before_ms]).await?.first()?;
         let Some(OldestRow { last: Some(last), young, awaited }) = oldest else { return Ok(0) };
+        // Stop before the first change that must stay.
         let end = young.into_iter().chain(awaited).fold(last, |end, kept| end.min(kept - 1));
         if end <= history::bounds(&mut self.session().await?).await?.deleted {
             return Ok(0);

@@ -1,4 +1,8 @@
 //! Lets a node keep a copy of all definitions, by reading only what has changed.
+//!
+//! Each change of a definition gives its row a new, higher *revision*. A node reads the rows above the last revision that
+//! it knows. It then compares the checksum of its copy with that in `DefinitionHead`. If they differ although the head has
+//! not changed, the copy has rows that the database has lost, and the node reads everything again.
 
 use serde::Deserialize;
 use symphony_model::definition::Definition;
@@ -56,6 +60,7 @@ impl Store {
 
     /// Returns the id and the digest of each web node that has declared its file.
     pub async fn declaring_nodes(&self) -> Result<Vec<(String, String)>, DatabaseError> {
+        // The range selects the ids that begin with `node-`, because `.` is the character after `-`.
         let select = "SELECT id, digest FROM definition_sources WHERE id > 'node-' AND id < 'node.' ORDER BY id";
         Ok(self.read(select, &[]).await?.all()?.into_iter().map(|SourceRow { id, digest }| (id, digest)).collect())
     }

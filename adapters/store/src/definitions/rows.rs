@@ -70,7 +70,7 @@ pub(crate) async fn with_keys(session: &mut Session, keys: &[String]) -> Result<
     session.run(WITH_KEYS, &[&value::keys(keys.iter())?]).await?.all()
 }
 
-/// Returns those of some names of sites that items have.
+/// Returns those of the site `names` under which at least one item is stored.
 pub(crate) async fn with_items(session: &mut Session, names: &[&str]) -> Result<HashSet<String>, DatabaseError> {
     Ok(session.run(THOSE_WITH_ITEMS, &[&value::keys(names.iter())?]).await?.column()?.into_iter().collect())
 }
@@ -89,7 +89,8 @@ pub(crate) fn changed<'a>(before: &'a [Row], after: &'a [Definition]) -> Vec<(Op
 pub(crate) async fn save(write: &mut Write, changed: &[(Option<&Row>, &Definition)]) -> Result<(), DatabaseError> {
     let head = write.session.run("SELECT revision, checksum FROM definition_head", &[]).await?.first()?;
     let HeadRow { revision, mut checksum } = head.ok_or_else(lost_head)?;
-    // A revision from the clock is not used again after a restore.
+    // Revisions are at least the time in microseconds. A plain counter would go back with a restore, and repeat its
+    // numbers.
     let mut revision = (revision + 1).max(write.now_ms * 1000);
     for batch in changed.chunks(BATCH_LEN) {
         let mut rows = Vec::new();

@@ -32,7 +32,8 @@ use crate::{
 /// Longest time for all requests after the login.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// A queue that is down tells its length at once. For a busy one, RabbitMQ first waits 250 ms.
+/// Longest time in which a queue that is down tells its length. It answers at once, while RabbitMQ first waits 250 ms for a
+/// busy queue.
 const DOWN_ANSWER_MAX: Duration = Duration::from_millis(200);
 
 const ADDRESS_REMEDY: &str =

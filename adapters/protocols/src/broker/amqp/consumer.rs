@@ -182,7 +182,8 @@ struct Subscriber {
     prefetch: u16,
     deliveries: mpsc::Sender<ReceivedMessage>,
     dropped: CancellationToken,
-    /// Set by each delivery. The watch of a sole consumer resets it.
+    /// Set by each delivery. `watch_consumers` in `sole` resets it, to see whether messages arrive between two of its
+    /// checks.
     has_received: AtomicBool,
 }
 

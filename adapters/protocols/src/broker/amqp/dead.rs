@@ -23,8 +23,9 @@ use crate::broker::{
     server::{TakenLetter, TakenLetters},
 };
 
-/// Most letters that [`take`] returns, and the size of their bodies at which it ends, in bytes.
+/// Most letters that [`take`] returns.
 const TAKEN_MAX: usize = 100;
+/// `take` stops when the bodies of its letters have reached this size, in bytes.
 const TAKEN_SIZE_MAX: usize = 4 * 1024 * 1024;
 
 /// Letters that one call of [`expire`] reads and keeps.
@@ -86,6 +87,7 @@ pub(super) async fn expire(
     let mut kept = 0;
     process(publisher, topology, |letter, behind| {
         let is_old = letter.rejected_at_ms.is_some_and(|rejected_at_ms| rejected_at_ms < before_ms);
+        // A letter without a time counts as the oldest, so it is deleted only if `since_ms` protects no letter at all.
         let may_go = letter.rejected_at_ms.unwrap_or(i64::MIN) >= since_ms;
         if may_go && (is_old || behind >= letters_max) && deleted < DeadLetter::EXPIRED_MAX {
             deleted += 1;

@@ -1,4 +1,7 @@
-//! Why RabbitMQ cannot be used. Two failures of a server that runs need another remedy than starting it.
+//! Why RabbitMQ cannot be used.
+//!
+//! The usual remedy is to start the server. Two failures of a running server have remedies of their own: it refuses the
+//! login, or a queue is down.
 
 use super::topology::{ACCESS_REFUSED, INTERNAL_ERROR, NOT_ALLOWED, code, explain};
 use crate::finding::Flaw;

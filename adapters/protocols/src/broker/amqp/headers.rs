@@ -94,8 +94,10 @@ pub(super) fn for_dead_letter(original: &BasicProperties, reason: &str) -> Basic
     properties
 }
 
-/// Returns a time that no earlier call has returned. Only their times tell two equal letters without an id from two
-/// copies of one letter.
+/// Returns the present time, raised if need be so that no two calls return the same.
+///
+/// Two messages without an id may have the same body. Only their times of rejection then show that they are two dead
+/// letters, and not two copies of one.
 fn distinct_now_ms() -> i64 {
     static LATEST_MS: AtomicI64 = AtomicI64::new(0);
     LATEST_MS.fetch_max(now_ms(), Ordering::Relaxed);

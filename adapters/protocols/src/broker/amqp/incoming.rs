@@ -87,7 +87,7 @@ struct Frames {
     output: BytesMut,
     /// Bytes of the current frame that are left out.
     to_skip: usize,
-    /// Bytes after those that pass unchanged.
+    /// Bytes of the current frame that pass unchanged. They follow the `to_skip` bytes.
     to_pass: usize,
     /// Whether the server has confirmed that the connection is closed.
     is_closed: bool,
@@ -137,6 +137,7 @@ impl Frames {
         sanitize::put_long(&mut self.output, &payload);
         self.input.advance(HEAD_LEN + len);
         self.to_skip = size - len;
+        // The byte that ends the frame.
         self.to_pass = 1;
         true
     }

@@ -35,7 +35,7 @@ pub(super) struct Link {
 pub(super) struct OpenConnection {
     pub(super) connection: Arc<Connection>,
     pub(super) messages: Confirms,
-    /// Separate, so that a missing or stalled queue does not affect the other.
+    /// Separate from `messages`, so that one missing or stalled queue does not affect the other queue.
     pub(super) dead_letters: Confirms,
     pub(super) socket: SocketGuard,
     /// RabbitMQ's reason for the latest block, such as "low on disk".

@@ -130,7 +130,8 @@ impl Asker {
 struct AskChannel {
     channel: Channel,
     replies: lapin::Consumer,
-    /// Number of requests so far. It tells a late answer to an earlier request from that to the present one.
+    /// Number of requests so far, which is the correlation id of the latest. So a late answer to an earlier request is
+    /// ignored.
     asked: u64,
 }
 

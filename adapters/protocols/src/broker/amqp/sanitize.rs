@@ -142,6 +142,8 @@ fn known_headers(table: &[u8]) -> Vec<u8> {
     }
 }
 
+/// Returns whether lapin can read a value: arrays (`A`) and tables (`F`) are nested at most `depth` deep, and all names in
+/// tables are UTF-8.
 fn is_readable((kind, content): (u8, &[u8]), depth: u8) -> bool {
     let mut reader = Reader(content);
     while matches!(kind, b'A' | b'F') && !reader.0.is_empty() {

@@ -2,6 +2,9 @@
 //!
 //! One `basic.ack` can acknowledge a delivery and all before it. That saves RabbitMQ most of its work on
 //! acknowledgements: a quorum queue logs each frame, not each message.
+//!
+//! For example, the deliveries 1 to 4 are unsettled. If 1, 2 and 4 are acknowledged at the same time, one frame covers 1
+//! and 2. Delivery 4 needs a frame of its own, because 3 is still being processed.
 
 use std::{
     collections::BTreeMap,
@@ -37,8 +40,10 @@ pub(super) struct Unsettled {
     /// Cancelled when the consumer is dropped, or is to end.
     dropped: CancellationToken,
     returns: Return,
-    /// Deliveries that return to the queue when the subscription has ended, and whether each was seen; none afterwards.
-    /// RabbitMQ would otherwise deliver them to the dropped consumer once more, and count that.
+    /// Deliveries that return to the queue only when the subscription has ended, each with whether the program has seen it.
+    /// None after that end.
+    ///
+    /// If they returned earlier, RabbitMQ would deliver them to the dropped consumer once more, and count that delivery.
     deferred: Mutex<Option<BTreeMap<DeliveryTag, bool>>>,
 }
 
@@ -109,6 +114,7 @@ impl Unsettled {
     /// Notes a delivery that must wait for the end of the subscription. Returns false if it need not.
     fn defer(&self, tag: DeliveryTag, is_seen: bool) -> bool {
         if self.returns == Return::Together {
+            // A single delivery cannot return in order. So the consumer ends, and the end of its channel returns them all.
             if self.deliveries().contains_key(&tag) {
                 self.dropped.cancel();
             }

@@ -1,4 +1,7 @@
 //! The SQLite file of the queues, and which broker has claimed which message.
+//!
+//! A broker *claims* a message for delivery by writing its own number into the column `holder`. An acknowledgement deletes
+//! the row. A *release* returns the message to the queue: it clears `holder`, and raises `redeliveries`.
 
 mod group;
 
@@ -71,7 +74,8 @@ pub(super) struct QueueFile {
     pool: SqlitePool,
     /// Wakes consumers when a message is ready.
     pub(super) ready: Notify,
-    /// Each dropped delivery holds a receiver until its message is back in the queue.
+    /// Each dropped delivery holds a receiver until its message is back in the queue. Nothing is sent: a consumer waits
+    /// until no receiver is left, before it claims later messages.
     pub(super) returning: watch::Sender<()>,
     /// Locked by a consumer from its claim until it has handed out or dropped the messages.
     pub(super) claiming: tokio::sync::Mutex<()>,

@@ -49,8 +49,9 @@ impl Timer {
 
     /// Lets the timer expire at `deadline` or before.
     ///
-    /// Each heartbeat puts a follower's deadline off, and each reply leaves the leader's as it was. A timer that will
-    /// expire in the second half of the wait stays, which saves most system calls and rarely costs a wake-up.
+    /// The deadline is set again after each datagram: a heartbeat moves a follower's deadline later, and a reply leaves the
+    /// leader's as it was. To save most of these system calls, a timer is left alone if it will expire in the second half
+    /// of the new wait. If it then expires too early, `try_wait` arms it again, which rarely happens.
     fn arm(&self, deadline: BootTime) -> io::Result<()> {
         let now = BootTime::now();
         let left = deadline.saturating_since(now);

@@ -183,8 +183,9 @@ impl FtpSession {
 
         // vsftpd replies only after the client's `close_notify`. Other servers have closed the connection already.
         let _ = time::timeout(timeout, data.shutdown()).await;
-        // `finish` must read a reply, and drops its text. So NOOP reads the reply to the listing, and `finish` the one
-        // to NOOP.
+        // The text of the reply that ends the listing is needed, but suppaftp's `finish` reads one reply and drops its
+        // text. So an extra NOOP is sent. Its call reads the reply to the listing, and `finish` then reads the reply to
+        // NOOP.
         let complete = [Status::ClosingDataConnection, Status::RequestedFileActionOk];
         let first = match within(timeout, step, self.stream.custom_command("NOOP", &complete)).await {
             Err(error) if !error.keeps_connection() => return Err(error),
@@ -242,7 +243,8 @@ impl FtpSession {
         debug!(%error, "no FTP data connection by {}", self.passive.command());
         self.passive.is_extended ^= true;
         match self.open_once(transfer).await {
-            // The first error is about the command that the server has announced.
+            // Both have failed. Go back to the first command, and report its error: that is the command which the server
+            // has announced.
             Err(second) if !self.passive.is_connected() && second.keeps_connection() => {
                 self.passive.is_extended ^= true;
                 Err(error)

@@ -1,5 +1,9 @@
 //! Uploads. Each is written to a hidden file and gets its name in one step, also if it extends a file. So a reader sees
 //! the file as it was before or after an upload, and an interrupted upload changes nothing.
+//!
+//! That makes resuming dangerous. Suppose that an upload which replaces `a.csv` breaks off. The client asks for the size of
+//! `a.csv`, gets that of the old file, and sends the rest from there. The result would be half old and half new. So a file
+//! counts as *outdated* once an upload has begun to replace it, and an outdated file cannot be continued.
 
 use std::{
     fs::{File, Metadata},
@@ -153,7 +157,8 @@ impl Upload {
 
     fn publish(&self, part: &Part) -> io::Result<()> {
         fs::renameat(&part.folder.uploads, &part.name, &self.target, self.name.as_slice())?;
-        // A later file may get the same inode within one tick of the clock.
+        // The replaced file is gone, so forget it. A later file may get the same inode within one tick of the clock, and
+        // would then count as outdated.
         let mut outdated = part.folder.outdated.lock().unwrap_or_else(PoisonError::into_inner);
         outdated.retain(|version| Some(*version) != self.replaced);
         drop(outdated);

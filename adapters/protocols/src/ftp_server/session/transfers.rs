@@ -25,7 +25,7 @@ use super::{
 
 /// See [`ClientSession::grace`]. Each upload takes this much longer.
 const GRACE_TO_CREATE: Duration = Duration::from_millis(100);
-/// The same if a complete file is at stake. TCP can repeat a lost packet in this time.
+/// The grace if the upload replaces or extends a file. TCP can repeat a lost packet in this time.
 const GRACE_TO_CHANGE: Duration = Duration::from_millis(500);
 
 impl ClientSession {

@@ -1,7 +1,8 @@
 //! The only consumer of the queue.
 //!
-//! `x-single-active-consumer` cannot be added to an existing queue, and quorum queues ignore the flag `exclusive`. So
-//! consumers take turns by their count.
+//! `x-single-active-consumer` cannot be added to an existing queue, and quorum queues ignore the flag `exclusive`. So a
+//! consumer reads the queue's number of consumers after it has subscribed, and then every two seconds. It leaves if that
+//! number is higher than *expected*: itself, plus the dead consumers that RabbitMQ still counts after the crash of a node.
 //!
 //! The subscription is never cancelled, and no message is requeued: the next consumer could begin before all are back,
 //! and some versions put them at the end of the queue. Closing the channel returns them in one step and in order.
@@ -132,6 +133,7 @@ impl Subscriber {
             match consumers {
                 None | Some(0) => {}
                 Some(consumers) if consumers > expected => return NOT_ALONE,
+                // A dead consumer that RabbitMQ has forgotten must not leave room for a live one.
                 Some(consumers) => expected = consumers,
             }
         }

@@ -73,7 +73,7 @@ impl QueueFile {
         let previous = latest.take();
         let committed = task::spawn(async move {
             if let Some(previous) = previous {
-                // Its callers learn how it ended. Here only the order matters.
+                // The callers of the previous group learn its outcome. This group only has to commit after it.
                 let _ = previous.committed.await;
             }
             file.commit_group(request, others).await;
