@@ -10,8 +10,11 @@ use serde::{Deserialize, Serialize};
 /// Clocks that differ by less agree, in milliseconds.
 const TOLERANCE_MS: i64 = 5_000;
 
-/// Lead up to which new events follow a time from the future, instead of returning to the clock. It exceeds the usual
-/// wait of a message in the queue, so a time that a scraper has abandoned is still ahead when the message is stored.
+/// How far a known time may lie in the future, so that new events still get later times than it. Beyond that, they
+/// return to the clock.
+///
+/// This exceeds the usual wait of a message in the queue, so a time that a scraper has abandoned is still ahead when
+/// the message is stored.
 const FOLLOWED_LEAD_MAX_MS: i64 = 10 * 60_000;
 
 /// Most steps that a [`ClockLog`] keeps.
@@ -29,7 +32,8 @@ pub fn is_far_ahead(at_ms: i64, now_ms: i64) -> bool {
 
 /// Returns whether `at_ms` comes from a clock that was set back after it had shown `before_ms`.
 ///
-/// A time that is at least half as far ahead as `before_ms` is an earlier one of the same clock.
+/// If `before_ms` is 60 minutes in the future, a time that is less than 30 minutes in the future comes from the
+/// corrected clock. A time that is further ahead is an earlier reading of the wrong clock.
 pub fn follows_step_back(at_ms: i64, before_ms: i64, now_ms: i64) -> bool {
     is_ahead(before_ms, now_ms) && at_ms.saturating_sub(now_ms) < before_ms.saturating_sub(now_ms) / 2
 }
@@ -81,6 +85,8 @@ impl ClockLog {
     /// both stay.
     pub fn expiry_ms(&self, age: Option<Duration>) -> i64 {
         let Some(mut age_left_ms) = age.map(milliseconds) else { return i64::MIN };
+        // Walk back from the reading. The time between two steps uses up the age, and each step only moves the
+        // position.
         let mut position_ms = self.read_at_ms;
         let mut expiry_ms = position_ms.saturating_sub(age_left_ms);
         for step in self.steps.iter().rev() {

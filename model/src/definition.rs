@@ -1,4 +1,12 @@
 //! Sites, feeds and rules as rows of the database. They come from the API, or from the files of processes.
+//!
+//! - A *definition* is one site, feed or rule.
+//! - A *source* is a process with a configuration file: a scraper for sites, and a web node for feeds and rules.
+//! - A *declaration* is the entry for a definition in the file of one source. A definition from the API has none.
+//! - A declaration's *content* is the hash of its settings. If the files disagree, one content *counts*: its settings
+//!   are in force. The module `declare` decides which.
+//! - A *silent* source is a scraper that has left, or has not polled the leader for 20 s. Its declarations stay, but do
+//!   not keep a user or another source from removing a definition.
 
 mod catalog;
 mod declare;
@@ -83,7 +91,7 @@ pub struct Definition {
     /// The files that have it, the one that has changed last at the end.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub declarations: Vec<Declaration>,
-    /// Fingerprints of the contents from files that have counted, the present one last.
+    /// The contents from files that have counted, the present one last. A new source with one of them changes nothing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     contents: Vec<u64>,
 }

@@ -77,7 +77,8 @@ impl HealthFacts {
         let Some(summary) = self.summary.as_ref().filter(|_| is_product) else { return by_runs };
 
         let product = SourceHealth::from_product(summary, self.result_started_at_ms, self.started_at_ms, now_ms);
-        // The product decides whether its price counts. The run only adds what concerns the operator.
+        // The product decides whether its price counts. So the run's health is capped at `Part` and `Late`, which
+        // concern the operator, but leave the price valid.
         SourceHealth {
             coverage: product.coverage.max(by_runs.coverage.min(Coverage::Part)),
             delay: product.delay.max(by_runs.delay.min(Delay::Late)),
@@ -159,6 +160,8 @@ impl SourceHealth {
     }
 }
 
+/// Returns whether two intervals have passed since the last run. For a short interval, the second one counts as
+/// `LATE_AFTER_MS`.
 fn has_missed_a_run(last_at_ms: i64, interval_ms: Option<i64>, now_ms: i64) -> bool {
     interval_ms.is_some_and(|it| now_ms.saturating_sub(last_at_ms) > it.saturating_add(it.max(LATE_AFTER_MS)))
 }

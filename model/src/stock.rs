@@ -96,6 +96,10 @@ impl Stock {
     }
 
     /// Reads the phrase in a [`plain`] text. Returns none if the words around it leave a doubt.
+    ///
+    /// - A phrase such as "sold out" counts unless a condition or a word such as "almost" precedes it in its clause.
+    /// - A phrase such as "in stock" means the opposite after a denial in its clause, or before an answer such as "no"
+    ///   or "0". It tells nothing beside a condition, another denial, or a word about another time.
     fn from_phrase(text: &str) -> Option<(Self, Place)> {
         if let ["only", pieces, "left"] = words(text).as_slice() {
             return Some((Self::from_truth(!is_zero(pieces)), Place::Anywhere));
@@ -106,7 +110,8 @@ impl Stock {
         if stock != Self::InStock {
             return (!CONDITIONS.occur_in(clause) && !ALMOST.occur_in(clause)).then_some((stock, place));
         }
-        // "In stock, ships from Berlin" is clear, but "In stock, from May" is not.
+        // Of the later clauses, only the first word counts as context: "In stock, ships from Berlin" is clear, but "In
+        // stock, from May" is not.
         let later_clauses = after.split_once(MARK).filter(|_| place == Place::Anywhere).map(|(_, rest)| rest);
         let ignored = later_clauses.and_then(|rest| rest.trim_start().split_once(' ')).map_or("", |(_, rest)| rest);
         let context = text.strip_suffix(ignored)?;

@@ -54,7 +54,8 @@ impl MemberTask {
         let next = self.next_change(node);
         let is_leader = node.role() == Role::Leader;
 
-        // A leader that has removed itself hands over as soon as that is committed.
+        // A leader needs a commit of its own term. A node that has begun the task and no longer leads may have finished
+        // it too: a leader that has removed itself hands over as soon as that is committed.
         let is_current = if is_leader { version.term == node.term() } else { self.began_at.is_some() };
         if next == Ok(None) && node.election.committed() == version && is_current {
             return Ok(ControlFlow::Break(()));

@@ -4,7 +4,8 @@
 //! vote, save, stay up, and be able to work. So followers probe each other with handshake requests, which every release
 //! answers and nobody saves. They tell the leader what they find in a [`Report`].
 //!
-//! Three modules watch a result, whatever its cause: [`interruptions`], [`wear`] and [`presence`].
+//! Three modules measure a symptom, whatever its cause: [`interruptions`] of the work, [`wear`] of the flash, and the
+//! [`presence`] of a member.
 //!
 //! These modules count time in four units:
 //!
@@ -45,7 +46,7 @@ use crate::{Alarm, Duration, Instant, MemberKind, Node, NodeId, Receipt, Role, c
 /// The ticks of the grace time, after which a member is [silent](Alarm::MemberSilent).
 const GRACE_TICKS: u16 = 20;
 
-/// The ticks for which an alarm about a result outlasts its cause, so that a person sees it.
+/// The ticks for which an alarm about such a symptom outlasts its cause, so that a person sees it.
 const ALARM_TICKS: u16 = 15 * GRACE_TICKS;
 
 /// The most links that a follower probes in every heartbeat interval: all that it has among five members.
@@ -149,6 +150,8 @@ impl<const P: usize> Redundancy<P> {
         self.wear.delays_all(now) || self.wear.delays_restarts(now) && !node.election.is_save_urgent()
     }
 
+    /// On a leader, adds to each member's absence the time since the previous update in which its answers alone would
+    /// not have kept the lease. See the module `presence`.
     fn check_promises<const V: usize>(&mut self, node: &Node<P, V>, now: Instant) {
         let since = core::mem::replace(&mut self.updated_at, now);
         // A leader that misses all members is itself to blame.
@@ -198,7 +201,8 @@ impl<const P: usize> Redundancy<P> {
         let turn = self.turns % self.members.len().max(1);
 
         for (index, member) in self.members.iter_mut().enumerate() {
-            // The leader names a dead member. The same news from each follower would bury that alarm.
+            // A member that the leader reports as silent is not probed. The leader has an alarm for it, which a further
+            // alarm from each follower would bury.
             let is_missed_by_leader =
                 leader_finds == Some(Finding::Silent(member.id)) || leader_finds == Some(Finding::SeveralSilent);
             member.is_probed = !is_missed_by_leader && must_probe(node, member.id);
@@ -228,7 +232,8 @@ impl<const P: usize> Redundancy<P> {
             if node.role() == Role::Leader {
                 raise_reported(raised, member, node);
             } else if node.leader() != Some(id) {
-                // Only a leader is told when a fault has ended.
+                // Followers report only to the leader. A node that no longer leads would not hear that a reported fault
+                // has ended, so it forgets the report.
                 member.report = Report::NONE;
             }
         }
@@ -285,7 +290,7 @@ fn raise_reported<const P: usize, const V: usize>(raised: &mut Raised, member: &
     raised.keep_if(member.report.cannot_work(), Alarm::CannotWork { node: member.id });
     match member.report.finding(node.document()) {
         Some(Finding::Unreachable(peer)) => raised.keep(unreachable(member.id, peer)),
-        // A leader that restarts forgets that it does.
+        // The member may be this leader itself, which cannot count its own restarts.
         Some(Finding::Restarting(peer)) => raised.keep(Alarm::KeepsRestarting { node: peer }),
         Some(Finding::Wearing(peer)) => raised.keep(Alarm::FlashWears { node: peer }),
         Some(Finding::Silent(_) | Finding::SeveralSilent) | None => {}

@@ -62,7 +62,9 @@ impl<const P: usize> Replacements<P> {
         let number = node.document().version().number;
         self.unfinished.retain_mut(|replacement| {
             let is_added = node.document().lists(replacement.new.id);
-            // A removal has a higher number than the addition. Otherwise the addition was lost with its leader.
+            // The new member was in the list, and no longer is. If the document has a higher number than that of the
+            // addition, somebody has removed it, which ends the replacement. Otherwise the addition was lost with its
+            // leader, and is tried again.
             let is_given_up = !is_added && replacement.added_in.is_some_and(|added_in| number > added_in);
             replacement.added_in = is_added.then_some(replacement.added_in.unwrap_or(number));
             replacement.alarm.set(now >= replacement.alarm_at);

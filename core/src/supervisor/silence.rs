@@ -22,7 +22,7 @@ use heapless::Vec;
 
 use crate::{Alarm, Duration, Instant, MemberKind, Node, NodeId, PeerView, Role, alarm::AlarmState};
 
-/// The limit, in election timeouts. A member that hears nobody still sends at least once in eight.
+/// The limit, in election timeouts. A member that hears nobody still sends at least once in eight timeouts.
 pub(super) const SILENCE_TIMEOUTS: u32 = 20;
 
 /// The lowest limit. The restart of a member must raise no alarm.

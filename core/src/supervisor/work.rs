@@ -41,14 +41,16 @@ pub(super) struct WorkHistory {
     moves: u32,
 }
 
-/// The calls that run work that can fail.
+/// The program's calls to its driver that run work that can fail. While such a call is expected, or all were dropped,
+/// the node cannot work.
 #[derive(Clone, Copy, Debug)]
 enum Calls {
-    /// The program may never make one.
+    /// The program has announced no such call, and may never make one.
     Unknown,
     Expected {
         since: Instant,
     },
+    /// So many calls are running. Zero means that the program has dropped all of them.
     Running(u32),
 }
 
@@ -78,6 +80,7 @@ impl WorkHistory {
         if let Calls::Expected { since } = self.calls { Some(since) } else { None }
     }
 
+    /// Ends the wait for an expected call. The call that has begun runs work without a result, so it is not counted.
     pub(super) const fn plain_call_began(&mut self) {
         if let Calls::Expected { .. } = self.calls {
             self.calls = Calls::Unknown;

@@ -1,4 +1,8 @@
 //! Finds the few rules that may choose an item, so that a change is not checked against all.
+//!
+//! Each rule is filed under one thing that its items must have: a word, or else the value of a field, or else a site.
+//! The candidates for an item are the rules that are filed under its words, its values and its site, and the rules that
+//! name none of these.
 
 mod products;
 
@@ -13,7 +17,7 @@ use crate::{
     text::fold,
 };
 
-/// Places in a list of rules.
+/// Indexes into `Rules::all`.
 type Places = Vec<usize>;
 
 /// Rules, each filed under one thing that its items must have.
@@ -94,7 +98,8 @@ fn add_by_value(places: &mut Places, by_value: &HashMap<String, Places>, field: 
     match field {
         Value::String(text) => places.extend(by_value.get(&fold(text)).into_iter().flatten()),
         Value::Array(values) => values.iter().for_each(|value| add_by_value(places, by_value, value)),
-        // A number has many spellings.
+        // A number has many spellings, such as `5` and `5.0`, so it cannot be looked up. All rules for this field are
+        // candidates.
         Value::Null | Value::Bool(_) | Value::Number(_) | Value::Object(_) => {
             places.extend(by_value.values().flatten());
         }

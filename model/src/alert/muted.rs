@@ -1,4 +1,7 @@
 //! Finds the limits that cannot judge the value of an item, such as `ERR`, and decides which of them are news.
+//!
+//! Such a limit is *muted*: `temperature above 30` raises no alert while a sensor sends `ERR`. A search tries the
+//! limits on the items, and each limit that it newly finds muted gets a notice.
 
 use std::collections::BTreeMap;
 
@@ -81,6 +84,7 @@ impl MutedLimits {
 
     /// Takes the result of a whole search, and returns the limits that need a notice.
     pub fn update(&mut self, search: MutedSearch, now_ms: i64) -> Vec<MutedLimit> {
+        // First mark all limits as ended. The loop below replaces those that are still muted.
         self.0.retain(|_, muted| {
             let ended_at_ms = *muted.ended_at_ms.get_or_insert(now_ms);
             now_ms.saturating_sub(ended_at_ms) < REMEMBERED_MS

@@ -48,7 +48,8 @@ enum Falls {
     Judged {
         /// Whether the new price is a deal.
         is_deal: bool,
-        /// The amount from which a further fall is measured; none if no deal goes on.
+        /// The price of the present deal that a person was last told. A further fall is measured from it. None if no
+        /// deal goes on.
         told: Option<i64>,
         /// Whether the new price ends the deal of `told`.
         ends_deal: bool,

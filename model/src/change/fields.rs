@@ -92,7 +92,8 @@ impl<'a> From<&'a FieldChange> for ValueChange<'a> {
     }
 }
 
-/// The parser of the item has limited the depth.
+/// Adds a value that differs, or those of its members that differ. The parser of the item has limited the depth of the
+/// recursion.
 fn add_differences<'a>(found: &mut Vec<(String, ValueChange<'a>)>, path: String, values: ValueChange<'a>) {
     let objects: Option<Vec<_>> = values.old.into_iter().chain(values.new).map(nested::members).collect();
     let names: BTreeSet<_> = objects.into_iter().flatten().flat_map(|members| members.keys()).collect();

@@ -1,4 +1,10 @@
-//! Decides which rows of a price list are corrections, after another version has read the list before it.
+//! Decides which rows of a price list are corrections, when another version of Symphony has stored the feed's last
+//! list.
+//!
+//! After an upgrade, a row may differ from its item only because this version reads it differently. So this version
+//! reads the last list, the *former* one, again. If a row is the same in both lists, the supplier has not changed it,
+//! and its difference from the item is a correction (`Cause::Reader`). If the former list cannot tell, the cause is
+//! `Cause::Unknown`.
 
 use super::reading::Cause;
 use crate::{
@@ -16,11 +22,11 @@ pub enum FormerList {
     Read(FormerRows),
     /// Its file is deleted, or this version cannot read it.
     Unknown,
-    /// The same, and the feed [may have leftovers](crate::feed::LastList::may_have_leftovers).
+    /// Like `Unknown`, and the feed [may have leftovers](crate::feed::LastList::may_have_leftovers).
     UnknownWithLeftovers,
 }
 
-/// The rows of that list, as this version reads them.
+/// The rows of the former list, as this version reads them.
 #[derive(Debug)]
 pub struct FormerRows {
     /// Sorted by their ids.

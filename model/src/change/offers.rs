@@ -23,7 +23,7 @@ pub const OFFERS_MAX: u32 = 50;
 pub struct Offers {
     by_product: HashMap<u64, Vec<Offer>>,
     matching: Matching,
-    /// The keys that users have given to those items, by their ids.
+    /// The keys by which users have joined items into one product, by the ids of the items.
     joined: HashMap<String, String>,
     /// Ids of the offers that undercut nobody.
     non_competing: HashSet<String>,
@@ -51,7 +51,7 @@ pub struct Candidate {
 }
 
 impl Candidate {
-    /// Returns its marks.
+    /// Returns the hashes of its numbers, by which `Matching` finds the other offers of its product.
     pub fn marks(&self) -> Marks {
         self.numbers.marks(&self.item_id)
     }
@@ -62,8 +62,10 @@ impl Candidate {
         role.is_none_or(|role| role == SourceRole::Competitor)
     }
 
-    /// Returns whether its stored price counts. An overdue one does: after a downtime, all are overdue, and an alert
-    /// that is dropped then would never come.
+    /// Returns whether its stored price counts.
+    ///
+    /// The price of an overdue site does: after a downtime, all sites are overdue, and an alert that is dropped then
+    /// would never come.
     fn has_valid_price(&self, sources: &Sources) -> bool {
         matches!(sources.staleness(&self.site, &self.item_id), None | Some(Staleness::Overdue))
     }
@@ -118,6 +120,7 @@ impl Offers {
         let is_price_of_page = item.source("price").is_some_and(|source| source != Source::Selector);
         let is_same_offer = |other: &Offer| is_price_of_page && self.urls.get(&other.item_id) == Some(&item.url);
         for other in offers.iter().filter(|other| other.site != item.site && !is_same_offer(other)).filter(is_rival) {
+            // An offer is passed only if the order of the two prices is another than before this change.
             let order = price.compare(&other.price);
             match order.filter(|_| order != before.as_ref().and_then(|before| before.compare(&other.price))) {
                 Some(Ordering::Less) if competes(&item.id) => values.undercuts.push(other.clone()),

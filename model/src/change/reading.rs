@@ -89,7 +89,8 @@ impl ItemReading {
         *self == Self::default()
     }
 
-    /// Marks a change that this reading has made. Returns none if it is no change.
+    /// Marks a change as a correction, or as possibly due to the new reading, if another version has read the source
+    /// before. Returns none if the item has only moved to another page of its list.
     pub(crate) fn judge(self, mut change: Change) -> Option<Change> {
         let is_changed = change.kind == ChangeKind::Changed;
         if self.may_move && is_changed && change.values.old_url.is_some() && change.values.fields.is_empty() {
@@ -138,6 +139,7 @@ pub(crate) fn without_recognised(change: &Change) -> Change {
     let has_other_price = values.prices().is_some() || (has_other_stock && values.old_price.is_none());
     values.fields.retain(|name, field| {
         let is_stock = stock::FIELDS.contains(&name.as_str());
+        // A field that appears is taken as newly recognised, and is dropped, unless it brings another stock or price.
         match (&field.old, &field.new) {
             (None, Some(_)) if is_stock => has_other_stock,
             (None, Some(new)) => has_other_price && values.price.is_some() && Money::of(new) == values.price,

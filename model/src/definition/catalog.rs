@@ -1,4 +1,7 @@
 //! Decides what a request does to the definitions.
+//!
+//! The parent module defines sources, declarations and silent sources. A *place* is an index into `Catalog::rows`,
+//! except in the field `Definition::place`, which orders the feeds.
 
 use std::{
     collections::{BTreeSet, HashMap, HashSet},
@@ -21,7 +24,7 @@ pub struct Catalog {
     pub overruled: BTreeSet<String>,
     /// Places in `rows` by [`name_key`].
     by_key: HashMap<String, BTreeSet<usize>>,
-    /// Those of the names in question that items have.
+    /// Those of the names in the request that stored items have as their site.
     pub(super) with_items: HashSet<String>,
     pub(super) now_ms: i64,
 }
@@ -105,6 +108,7 @@ impl Definition {
         }
     }
 
+    /// Asks for a run. The time identifies the request, so it rises even if the clock does not.
     pub(super) fn want(&mut self, now_ms: i64) {
         self.wanted_at_ms = now_ms.max(self.wanted_at_ms + 1);
     }
@@ -123,7 +127,8 @@ impl Definition {
 }
 
 impl Catalog {
-    /// Begins with stored rows. `with_items` are those of the names in question that items have.
+    /// Begins with stored rows. `with_items` are those of the names in the request that stored items have as their
+    /// site.
     pub fn new(rows: Vec<Definition>, with_items: HashSet<String>, now_ms: i64) -> Self {
         let mut catalog = Self { rows, with_items, now_ms, ..Self::default() };
         (0..catalog.rows.len()).for_each(|place| catalog.index(place));
@@ -202,7 +207,8 @@ impl Catalog {
         Ok(row.clone())
     }
 
-    /// Pauses or resumes a definition. Rules without a name may share theirs, while files differ.
+    /// Pauses or resumes a definition. While files differ, several unnamed rules may be listed under one name, such as
+    /// `alerts[0]`. All of them are changed.
     pub fn set_paused(&mut self, kind: Kind, name: &str, is_paused: bool) -> Result<Definition, Refusal> {
         let state = if is_paused { State::Paused } else { State::Active };
         let is_meant = |row: &&mut Definition| row.kind == kind && row.name == name && row.exists();
@@ -252,7 +258,7 @@ impl Catalog {
         Ok(())
     }
 
-    /// Refuses a name that another definition than that at `own` has.
+    /// Refuses a name that another definition has. `own` is the place of the definition that is to get the name.
     fn check_free(&self, kind: Kind, name: &str, own: Option<usize>) -> Result<(), Refusal> {
         let clashes = |row: &Definition| match (kind, row.kind) {
             (Kind::Site, Kind::Site) => row.exists() && file_name(&row.name) == file_name(name),
@@ -299,7 +305,8 @@ impl Catalog {
         if let Some(place) = self.find(kind, name, |row| row.kind == kind && row.name == name && !row.exists()) {
             return place;
         }
-        // Items that exist have their ids from the name. Other ids must also differ as names of folders.
+        // The id is the name, unless another row has that id. The ids of sites must also differ as names of folders.
+        // That is not required if the site has items already, because their ids are derived from the name.
         let is_taken = |row: &Definition| match (kind, self.with_items.contains(name)) {
             (Kind::Site, false) => file_name(&row.id) == file_name(name),
             (Kind::Site, true) => row.id == name,
@@ -362,7 +369,8 @@ impl Catalog {
             }
         }
         let Some(row) = self.rows.get_mut(place) else { return };
-        // A row from the API stays its user's. The files will say again what they want.
+        // A row from the API must not become one from files. So the declarations are dropped, and their sources declare
+        // again.
         if row.declarations.is_empty() {
             self.overruled.extend(files.into_iter().map(|file| file.source));
         } else {

@@ -2,6 +2,17 @@
 //!
 //! A definition exists while some source declares it. The content that has changed last counts. So neither a restart
 //! nor a failover changes anything, and a source that is away has removed nothing.
+//!
+//! The parent module defines the terms. When a source declares its file, the entries are compared with its earlier
+//! ones:
+//!
+//! 1. An entry that it had before is *renewed*. If the settings have changed, they count from now on.
+//! 2. A dropped and an added site are one *renamed* site if only these two have the same settings apart from the name,
+//!    or else the same start pages.
+//! 3. Any other dropped entry is *withdrawn*. The definition is removed if only silent sources still declare it.
+//! 4. Any other added entry *joins* the definition of its name, or creates it. If other files have it already, settings
+//!    that have counted before, or that one of them declares, change nothing. So a new scraper with an old file undoes
+//!    no edit.
 
 use std::collections::{HashMap, HashSet};
 
@@ -51,13 +62,16 @@ impl Catalog {
         for place in dropped {
             self.withdraw(place, &source.id, silent)?;
         }
-        // An entry under its present name comes first, so that a former name is taken for another site.
+        // Entries with the present name of a definition join first. If the file also has a former name of that site,
+        // that entry then becomes another site, because a source declares each row only once.
         added.sort_by_key(|declared| self.existing(declared.entry.kind, &declared.entry.name).is_none());
         added.into_iter().try_for_each(|declared| self.join(declared, silent))
     }
 
-    /// Returns the rows that a source has declared so far, by kind and identity. Where it has used a former name, and
-    /// now has the present one, that declaration is forgotten: the source has followed a rename.
+    /// Returns the places of the rows that a source has declared so far, by kind and identity.
+    ///
+    /// If the source has declared a site under a former name, and its file now has the present name, the old
+    /// declaration is forgotten: the source has followed a rename.
     fn declared_by(&mut self, source: &Source) -> HashMap<(Kind, String), usize> {
         let sites = source.entries.iter().filter(|entry| entry.kind == Kind::Site);
         let names: HashSet<_> = sites.map(|entry| &entry.name).collect();
@@ -89,7 +103,8 @@ impl Catalog {
         Ok(())
     }
 
-    /// Takes a dropped and an added site for one, if they alone have the same `likeness`.
+    /// Takes a dropped and an added site for one renamed site, if no other has the same `likeness`, which is a hash of
+    /// some settings. Removes such pairs from both lists.
     fn rename(
         &mut self,
         dropped: &mut Vec<usize>,
@@ -155,7 +170,7 @@ impl Catalog {
             self.find(*kind, &identity, |row| row.id == identity).unwrap_or_else(|| self.add(*kind, name, identity))
         };
         let Some(row) = self.rows.get_mut(place) else { return Ok(()) };
-        // The source may have come here when this row took a name over.
+        // `take_name` may have moved a declaration of this source to this row already.
         row.declarations.retain(|other| other.source != file.source);
         let is_known =
             row.contents.contains(&file.content) || row.declarations.iter().any(|other| other.content == file.content);

@@ -30,8 +30,10 @@ impl Names {
             names.renamed.extend(former_names.iter().map(|former| (former.clone(), name.clone())));
             names.moving.extend(moving_from.iter().map(|former| (former.clone(), name.clone())));
             if definition.state == State::Removed {
-                // A run that the leader has handed out ends with its lease. What is read after that comes from somebody
-                // who wants it, such as a single run. Nothing tells another publisher to stop.
+                // A run that began before the removal may go on until its lease ends, so messages up to then are late.
+                // Later ones come from somebody who wants the site, such as a single run. A site without settings has
+                // another publisher, which holds no lease and is not told to stop, so none of its later messages is
+                // late.
                 let lease_ms = if definition.settings.is_null() { 0 } else { SILENT_AFTER_MS };
                 names.removed.insert(name.clone(), definition.wanted_at_ms.saturating_add(lease_ms));
             }

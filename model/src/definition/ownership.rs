@@ -1,6 +1,7 @@
 //! Decides which site owns a rule.
 //!
-//! A rule that is added with a site has its name. Before either gets another name, the rule notes the id of its site.
+//! A rule that is added with a site has the name of that site. Before the rule or the site is renamed, the rule notes
+//! the id of the site in `owner`.
 
 use std::collections::HashMap;
 

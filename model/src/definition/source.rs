@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 
 use super::{Kind, fingerprint, name_in, name_key, source_key};
 
-/// Limits of a scraper's declaration. A configuration file has at most 1 MiB.
+/// Limits of a scraper's declaration: its sites, the bytes of one site and of all, and the bytes of an id, a label or a
+/// name. A configuration file has at most 1 MiB.
 const ENTRIES_MAX: usize = 50_000;
 const ENTRY_SIZE_MAX: usize = 2 << 20;
 const SIZE_MAX: usize = 16 << 20;

@@ -1,4 +1,11 @@
 //! Compares the rows of a list with the stored items, as the input of [`super::judge`].
+//!
+//! Only a *sample* of the rows is held in memory: the new and changed ones. A *place* of a row is its index in the
+//! sample.
+//!
+//! A present item that the list lacks is *missing*, unless a bad row may be about it (see `keyless`), or it is a
+//! *leftover*, which the last list has lacked too. For each missing item, a new row with the same number in another
+//! spelling, or with the same name, is sought. Such a row suggests that the supplier has renumbered the item.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -76,15 +83,15 @@ pub struct ItemComparison {
     pub(super) stored: HashMap<String, ItemSummary>,
     /// The places of the sampled rows without a present item, by their full names. Shared names are left out.
     new_by_name: HashMap<String, usize>,
-    /// The places of those rows by their plain numbers.
+    /// The places of the sampled rows without a present item, by their plain numbers.
     new_by_number: HashMap<String, usize>,
     /// The plain name of each sampled row, with whether a missing item has it.
     pub(super) names_of_missing: HashMap<String, bool>,
     /// The items that the list lacks, and that no bad row is about.
     pub(super) missing: Cases,
-    /// Those of them that a new row has under another spelling of their number, such as `17` for `0017`.
+    /// The missing items that a new row has under another spelling of their number, such as `17` for `0017`.
     pub(super) respelled: Cases,
-    /// Those of them whose name a new row has, by the place of that row.
+    /// The missing items whose name a new row has, by the place of that row.
     namesakes: BTreeMap<usize, Namesakes>,
     /// The ids of the last list's last items, each with whether it is missing.
     pub(super) former_end: Vec<(String, bool)>,
@@ -242,7 +249,8 @@ impl ItemComparison {
 
     /// Looks for a new row that has a missing item under another key.
     fn find_successor(&mut self, item: &ItemSummary) {
-        // The sizes of an article share its number and its name, and come and go.
+        // A row with the very same article number is no successor: the sizes of an article share its number and its
+        // name, and come and go.
         let row_at =
             |place: usize| self.sample.rows.get(place).filter(|row| item.sku.is_none() || row.item.sku != item.sku);
         let by_number = item.plain_number().and_then(|number| self.new_by_number.get(&number).copied());

@@ -39,7 +39,7 @@ pub struct ListLink {
     pub private_network: bool,
     /// Whether private addresses are refused, even in `url`.
     pub is_public_only: bool,
-    /// The exceptions to that.
+    /// The hosts that may have private addresses in spite of `is_public_only`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub private_hosts: Vec<String>,
     /// Whether a total or a flag that announces further pages is ignored.
@@ -103,7 +103,7 @@ pub struct LinkState {
     pub link: ListLink,
     /// When the settings of the feed last changed.
     pub defined_at_ms: i64,
-    /// Those of the file with `sha256`.
+    /// The validators of the response that has brought the file with `sha256`.
     pub validators: LinkValidators,
     /// SHA-256 of the last file that the leader has stored.
     pub sha256: Option<String>,

@@ -26,7 +26,7 @@ pub struct ListReading {
     /// The other columns with numbers, of all sheets; none if release 0.2.4 or an earlier one has read the list.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub numbers: Option<NumberColumns>,
-    /// Those of this sheet alone, if all sheets are read.
+    /// The columns with numbers of this sheet alone, if all sheets are read.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sheet_numbers: Option<NumberColumns>,
     /// How exports write these columns; none up to release 0.2.5. See [`ListReading::export_cells()`].

@@ -68,6 +68,8 @@ impl ListVersion {
         // A server in an eastern time zone is always ahead. So only a file that replaces the earlier one shows a step.
         let is_replaced = self.path_id == earlier.path_id && age_ms < FRESH_AGE_MAX_MS;
         let has_server_stepped = is_replaced && is_far_ahead(earlier.modified_at_ms, self.arrived_at_ms);
+        // The file must be from after the step: its time is less than half as far from its arrival as the earlier
+        // file's time is.
         (has_database_stepped || has_server_stepped) && age_ms < step_ms / 2
     }
 
@@ -80,7 +82,10 @@ impl ListVersion {
         self.newer(feed).next().is_some()
     }
 
-    /// Returns whether the list comes too late. Changes still count if the newer lists can tell what they have set.
+    /// Returns whether the list comes too late, because a newer one is stored.
+    ///
+    /// A list of changes still counts if all newer lists are lists of changes whose files are kept, and there are at
+    /// most `NEWER_LISTS_MAX`. They can then be read again, to tell which values they have set.
     pub fn is_outdated(&self, feed: &[Self]) -> bool {
         let is_comparable = |(place, other): (usize, &Self)| {
             self.changes_only && other.changes_only && other.has_file && place < NEWER_LISTS_MAX

@@ -54,6 +54,7 @@ impl Fingerprint {
             {
                 self.money(name, amount, currency)
             }
+            // The two empty texts tell such a value from a text, which has two parts, and from money, which has three.
             _ => self.add(&[name, &value.to_string(), "", ""]),
         }
     }
@@ -63,7 +64,8 @@ impl Fingerprint {
         self.add(&[title]).0.finish().cast_signed()
     }
 
-    /// UTF-8 has neither of the two separators.
+    /// Adds some texts, with the byte 0xfe after each and 0xff after all. UTF-8 has neither byte, so no text can
+    /// imitate them.
     fn add(mut self, texts: &[&str]) -> Self {
         for text in texts {
             self.0.write(text.as_bytes());

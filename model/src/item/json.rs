@@ -58,7 +58,8 @@ fn members(json: &str) -> Option<BTreeMap<String, &RawValue>> {
     serde_json::from_str(json).ok()
 }
 
-/// Returns the path of the first such integer. The parser of the item has limited the depth.
+/// Returns the path of the first integer that does not fit into 64 bits, and has lost digits. The parser of the item
+/// has limited the depth of the recursion.
 fn find_rounded(json: &str) -> Option<String> {
     if json.starts_with('{') {
         return members(json)?

@@ -40,6 +40,7 @@ impl Columns {
         };
         let mut seen = HashSet::new();
         list.retain(|column| seen.insert(column.name.clone()));
+        // `Mine` is the least role, so the user's own columns come first.
         list.sort_by_key(|column| column.role);
 
         if selection.by == Grouping::Site && list.len() > SOURCES_MAX {

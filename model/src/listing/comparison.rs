@@ -156,6 +156,7 @@ impl ComparedProduct {
             ))
         });
         let mut by_source = best.clone();
+        // Within a source, an offer without a price comes last.
         by_source.sort_by_key(|Bid { quote, source, .. }| (*source, quote.micros == 0));
         let shown: Vec<_> = by_source.iter().filter_map(|bid| Some((*bid, items.get(bid.offer)?))).collect();
         let offer = |(bid, listed): &(Bid, &ListedItem)| ComparedOffer {

@@ -4,6 +4,9 @@ use super::{columns::Columns, sources::SourceRole};
 use crate::{stock::Stock, text::fnv};
 
 /// What a comparison needs of an offer.
+///
+/// The order of the fields is that of the sort: within a currency, current quotes come first, among them those that can
+/// be bought, and then the cheapest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Quote {
     /// A hash of the currency.
@@ -73,6 +76,7 @@ pub(super) fn compared(best: &[Bid], columns: &Columns) -> Option<(Bid, Bid)> {
         let own = if columns.has_mine() { bids.iter().find(is_mine) } else { available.next_back() };
         Some((bids.len(), (*own?, cheapest)))
     };
+    // Prices are compared within one currency. Of those that have a pair, the currency with the most bids is taken.
     let pairs = best.chunk_by(|one, other| one.quote.currency == other.quote.currency).filter_map(pair);
     pairs.max_by_key(|(bids, _)| *bids).map(|(_, pair)| pair)
 }

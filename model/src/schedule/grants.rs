@@ -81,8 +81,9 @@ impl Schedule {
     fn goes_to(&self, scheduled: &ScheduledSite, due_at_ms: i64, scraper: &str, run_count: usize, now_ms: i64) -> bool {
         let holder = self.holder(&scheduled.site.id);
         let comes_first = |id: &str, other: &Scraper| {
-            // The holder gets one poll to take the run. It has the site's pages in its cache, and it may have begun the run
-            // without a leader.
+            // The holder gets one poll to take the run. It has the site's pages in its cache, and it may have begun the
+            // run without a leader. A holder that has not polled this leader yet is awaited too: `None` is less than
+            // any time.
             let is_awaited_holder = holder == Some(id) && other.polled_at_ms < Some(due_at_ms);
             let is_less_busy = other.slots > 0 && other.running.len() + IMBALANCE_RUNS_MIN <= run_count;
             is_awaited_holder || (is_less_busy && now_ms - due_at_ms < BALANCE_WAIT_MS)

@@ -81,7 +81,8 @@ impl Schedule {
 
         let member = |site: &String| {
             let schedule = self.schedules.get(site)?;
-            // The schedule has no times of arrival. It is enough that only the results of `ended` count as part of this round.
+            // The schedule has no times of arrival. Only the results of `ended` belong to this round, so they count as
+            // arrived now, and all others as arrived before any wait.
             let arrived_at_ms = if ended.contains(site) { now_ms } else { i64::MIN };
             let result = schedule.ended_run_ms.map(|started_at_ms| ResultTimes { started_at_ms, arrived_at_ms });
             let wanted_at_ms = self.sites.get(site)?.wanted_at_ms;

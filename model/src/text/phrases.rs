@@ -91,7 +91,8 @@ fn bucket(text: &str) -> Option<usize> {
     Some((first * 31 + second) % BUCKETS)
 }
 
-/// The first two arms spare the tables of Unicode, which took 1.5 % of the time of reading a page.
+/// Returns whether a character is a letter of a script with spaces between its words. The first two arms spare the
+/// tables of Unicode, which took 1.5 % of the time of reading a page.
 fn is_letter(char: char) -> bool {
     match char {
         '\0'..='\x7f' => char.is_ascii_alphabetic(),

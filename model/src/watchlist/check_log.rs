@@ -18,7 +18,7 @@ const CHECK_TIME_MAX_MS: u64 = 60_000;
 pub(super) struct CheckLog {
     /// The log has the checks of the changes after this id.
     pub(super) after_change_id: i64,
-    /// The history up to this change cannot be derived again.
+    /// The history up to the change with this id cannot be derived again, so `Product::rebuild` keeps those steps.
     pub(super) kept_change_id: i64,
     /// The oldest first.
     pub(super) checks: Vec<LoggedCheck>,
@@ -78,7 +78,8 @@ impl CheckLog {
         self.kept_change_id = self.end();
     }
 
-    /// Lets the checks that have failed for the former variant count for this one, unless its own changes speak against that.
+    /// Lets the checks that have failed for the former variant count for the newly chosen `variant`. A check stays
+    /// without effect if it has retired that variant's item, or has doubted its price.
     pub(super) fn reconsider(&mut self, variant: Option<&str>, changes: &[Change]) {
         let is_own = |change: &&Change| variant.is_none_or(|id| id == change.item_id);
         let is_trusted = |change: &Change| !change.values.retired && !change.values.doubts.contains_key("price");

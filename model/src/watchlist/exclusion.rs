@@ -35,7 +35,10 @@ impl IgnoredPrice {
         step.has_price(Some(&self.price)) && (step.at_ms <= self.until_ms || step.is_doubted)
     }
 
-    /// Returns whether a correction from `wrong` to `right` takes back the one that has shown this price to be misread.
+    /// Returns whether a correction from `wrong` to `right` shows that this price was not misread after all.
+    ///
+    /// That is so if `right` is less than a factor of 2 from this price, and the two are nearer to each other than
+    /// either is to `wrong`. If €400 was corrected to €40, and €40 is then corrected to €410, the €400 counts again.
     pub(super) fn is_cleared_by(&self, wrong: &Money, right: &Money) -> bool {
         let Some(to_right) = ratio(&self.price, right) else { return false };
         let is_nearer = |other: Option<f64>| other.is_none_or(|other| to_right < other);

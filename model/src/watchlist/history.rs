@@ -1,4 +1,8 @@
 //! The prices of a tracked product over time, whichever variant or address has had them.
+//!
+//! A *step* is a price and a stock that hold from some time on. It *rests on* the last change of the check that has
+//! added it, so `replay` can remove the steps after a change, and derive them again. Some steps do not *count*: see
+//! `exclusion`.
 
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -116,7 +120,7 @@ impl History {
         }
     }
 
-    /// Lets an ignored price stay so if the next step has it, too. Only the stock changes then.
+    /// Keeps the last price ignored if the next step has the same price. Such a step only changes the stock.
     fn keep_ignoring(&mut self, next: &PriceStep) {
         let Some(last) = self.steps.iter().rfind(|step| step.price.is_some()) else { return };
         for ignored in self.ignored.iter_mut().filter(|ignored| ignored.covers(last)) {
@@ -278,7 +282,8 @@ impl History {
         let mut same_hour = now_ms.div_euclid(HOUR_MS);
         let mut other_hour = same_hour + SETTLED_HOURS;
 
-        // The first price can become the usual one again, which the search below would miss.
+        // While the product is young (see `recent`), the usual price can change and then return to the first price. The
+        // binary search below would miss that, so these hours are tried one by one.
         let young_hours = present.as_ref().map_or(0, |recent| recent.young_for_ms(now_ms) / HOUR_MS);
         if let Some(hour) = (same_hour + 1..=same_hour + young_hours).find(|hour| !is_same_at(*hour)) {
             return (hour - 1).saturating_mul(HOUR_MS);

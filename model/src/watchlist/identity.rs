@@ -27,8 +27,9 @@ use crate::{
     text::fold,
 };
 
-/// Most variants whose numbers are kept, and most whose titles and prices are.
+/// Most variants whose numbers are kept.
 const NUMBERS_MAX: usize = 250;
+/// Most titles that are kept, and most prices.
 const TITLES_MAX: usize = 10;
 
 /// The numbers, titles, pages and price of a product's variants.

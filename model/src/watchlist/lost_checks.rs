@@ -59,7 +59,8 @@ impl Product {
 /// Returns how many of the first changes are older than the check that has started at this time.
 fn count_lost(changes: &[Change], started_at_ms: i64) -> usize {
     let by_time = changes.iter().take_while(|change| change.at_ms < started_at_ms).count();
-    // The clock may have been set back, but a check changes each item once.
+    // Times mislead if the clock was set back. But a check changes each item once, so a change of an item that changes
+    // again later is from a lost check, and so are all changes before it.
     let mut changed = HashSet::new();
     let by_items = changes.iter().rposition(|change| !changed.insert(&change.item_id)).map_or(0, |place| place + 1);
     by_time.max(by_items)

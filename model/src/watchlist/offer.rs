@@ -112,6 +112,8 @@ impl ProductOffer {
                 Some(Stock::OutOfStock) => 2,
             };
             let micros = offer.price.as_ref().and_then(Money::micros);
+            // Offers with a price come first, then those that arrive soonest, then the cheapest. The id keeps the
+            // choice among equal offers the same from check to check.
             (micros.is_none(), wait, micros, offer.item_id.clone())
         })
     }

@@ -71,6 +71,7 @@ fn sort_by<K: Ord>(products: &mut [impl Borrow<ProductView>], key: impl Fn(&Prod
     products.sort_by_cached_key(|product| {
         let product: &ProductView = product.borrow();
         let key = key(product);
+        // `None` would sort first, but products without the value belong last.
         (key.is_none(), key, fold(&product.title), product.name.clone())
     });
 }

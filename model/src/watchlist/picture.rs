@@ -9,7 +9,8 @@ use serde::{Deserialize, Serialize};
 use super::product::{ExpectedProduct, Product};
 use crate::text::fnv;
 
-/// The wait after each of the first failures. It is below a day, so that the next daily check makes the attempt.
+/// The wait after each of the first `FIRST_FAILURES` failures. It is below a day, so that the next daily check makes
+/// the attempt.
 const FIRST_WAIT_MS: i64 = 20 * 3600 * 1000;
 const FIRST_FAILURES: u32 = 5;
 
@@ -39,7 +40,8 @@ impl Product {
         self.baseline.picture_retry = Some(PictureRetry { failures, at_ms: now_ms.saturating_add(wait_ms) });
     }
 
-    /// Returns when a picture that has failed is tried again. Releases up to 0.2.2 have noted no time.
+    /// Returns when a picture that has failed is tried again. Releases up to 0.2.2 have noted no time, so a product
+    /// with neither a picture nor a time gets 0, which is due at once.
     pub(super) fn picture_retry_at_ms(&self) -> Option<i64> {
         self.baseline.picture_retry.map(|retry| retry.at_ms).or(self.summary.picture.is_none().then_some(0))
     }

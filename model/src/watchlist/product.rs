@@ -236,7 +236,9 @@ impl Product {
         self.baseline.settings.is_some_and(|before| before.address == address || is_confirmed)
     }
 
-    /// Returns whether another price under these settings is a correction. After failed checks, it may well have changed.
+    /// Returns whether another price under these settings is a correction: the user has changed how the price is read.
+    ///
+    /// It is none after failed checks, because the shop may have changed the price meanwhile.
     pub(super) fn is_corrected_by(&self, settings: SettingsHashes) -> bool {
         let differs = |before: SettingsHashes| before.address == settings.address && before.price != settings.price;
         self.baseline.settings.is_some_and(differs) && self.summary.failing.is_none()
@@ -280,7 +282,8 @@ impl Product {
             self.log().push(check);
         }
 
-        // A doubt that comes or goes can make or confirm a step, but is no change.
+        // A doubt that comes or goes can add a step, or clear the doubt of the last one. But it is no change of the
+        // item, so `replay` could not derive that step again, and must keep it.
         let step = self.history.steps.last();
         let is_confirmed = last_step.as_ref().zip(step).is_some_and(|(old, new)| old.at_ms == new.at_ms && old != new);
         if is_confirmed || (!has_changes && step != last_step.as_ref()) {

@@ -32,7 +32,8 @@ pub struct PriceRange {
     pub highest: Money,
 }
 
-/// The recent prices, and the time that they stand for. It has no end, so that most checks leave it as it is.
+/// The recent prices, and the time that they stand for. The end of that time is not stored, so that most checks leave
+/// this value as it is.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct RecentPrices {
     pub(super) range: PriceRange,

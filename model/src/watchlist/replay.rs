@@ -1,4 +1,8 @@
 //! Derives the history of a product from its stored changes, the log of its checks, and the user's variant.
+//!
+//! `rebuild` keeps the steps that the facts no longer tell, as after retention, and derives only the later ones.
+//! `derive_anew` discards all steps. That is needed when the user chooses a variant whose prices the history does not
+//! have.
 
 use std::collections::HashSet;
 
@@ -42,6 +46,8 @@ impl Product {
         self.baseline.wanted_variant = None;
         self.summary.variant.clone_from(&variant);
         self.summary.forget_recent_prices();
+        // The stored steps stay if the choice changes no offer. They also stay if the chosen variant has been the one
+        // that counted, and retention has deleted changes: deriving anew would lose the prices of those changes.
         let has_always_counted = !self.log().mixes_variants && counted == self.counted_offers(facts);
         let may_lack_changes = facts.deleted_change_id > 0 && !self.history.steps.is_empty();
 

@@ -143,6 +143,8 @@ pub fn sort(products: &mut [impl Borrow<ProductView>]) {
 /// keeps its own row. `joined` has the keys that users have given to items.
 #[expect(clippy::implicit_hasher, reason = "only the store's map is passed")]
 pub fn best_offers<'a>(mut offers: Vec<ListedProduct<'a>>, joined: &HashMap<String, String>) -> Vec<ListedProduct<'a>> {
+    // The best offers come first: those that can be bought, and among them the cheapest. So the first offer of each
+    // product gets the row, and the later ones join it.
     offers.sort_by_cached_key(|it| (!it.product.can_be_bought(), it.product.price.as_ref().and_then(Money::micros)));
     let marks: Vec<_> = offers.iter().map(|offer| marks(offer.product, joined)).collect();
     let matching: Matching = marks.iter().copied().collect();
@@ -162,6 +164,7 @@ pub fn best_offers<'a>(mut offers: Vec<ListedProduct<'a>>, joined: &HashMap<Stri
     rows
 }
 
+/// Returns the hashes of a product's numbers, by which `Matching` finds the same product at other shops.
 fn marks(product: &ProductView, joined: &HashMap<String, String>) -> Marks {
     match product.item_id.as_ref().and_then(|id| joined.get(id)) {
         Some(key) => Numbers { joined: Some(key.clone()), ..product.numbers.clone() }.marks(&product.name),

@@ -8,7 +8,8 @@ use symphony_protocols::{
 };
 use tokio::sync::watch;
 
-/// Time between two renewals of the floating addresses, for each second of their lifetime.
+/// Time between two renewals of the floating addresses, for each second of their lifetime. Addresses that live for 3 s
+/// are renewed every 300 ms.
 pub(crate) const RENEW_EVERY: Duration = Duration::from_millis(100);
 
 /// Where claims come from.
@@ -106,6 +107,8 @@ impl Claimant {
         self.used_until = claim.lease().end;
     }
 
+    /// Waits until the lease has been renewed since the last claim, and has at least `length_min` left. Returns none if
+    /// the hold is to be released first.
     async fn when_long_enough(&mut self, hold: LeaseHold) -> Option<Claim> {
         /// Renewals after which a short lease is no accident.
         const RENEWALS_MAX: u32 = 10;

@@ -255,7 +255,8 @@ fn first_members(node: &config::Node) -> Vec<Member> {
 
 /// Returns the origin of a cluster that begins with these members; none if no cluster can.
 fn origin_of(members: &[Member]) -> Option<u32> {
-    // The origin depends on nothing but the members. This node never runs.
+    // The core computes the origin when it creates a node, from nothing but the members. So this node gets dummy values
+    // for all else, and never runs.
     let keys = KeyRing::new(Key::new(0, [0; 32]));
     let config = NodeConfig::new(ClusterId([0; 16]), members.first()?.id, members, Timing::LOCAL, keys, 0).ok()?;
     Some(Node::new(config, State::with_value([0; 8]), Instant::from_micros(0)).document().origin())

@@ -28,8 +28,9 @@ const FIRST_LEASE_TICKS: u16 = 3;
 #[derive(Debug, Default)]
 pub(crate) struct Interruptions {
     series: Series,
-    /// Whether this tick has had an interruption, and the cause of a slow turn in it.
+    /// Whether this tick has had an interruption.
     is_interrupted: bool,
+    /// The cause of a slow turn of the program's loop in this tick.
     slow_turn: Option<Stall>,
 
     /// The latest term that is accounted for.
@@ -40,8 +41,9 @@ pub(crate) struct Interruptions {
     led_at: Instant,
     leaderless_ticks: u16,
 
-    /// The causes that have an alarm of their own.
+    /// Whether the interruptions are blamed on the elections, which has an alarm of its own.
     elections_fail: bool,
+    /// The activity that has last stalled the loop, at `stalled_at`. That has an alarm of its own too.
     stall: Option<Stall>,
     stalled_at: Instant,
 }
@@ -57,7 +59,8 @@ impl Interruptions {
         self.slow_turn = Some(stall);
     }
 
-    /// Blames the loop at once. No update of the firmware excuses that.
+    /// Raises the alarm about a stalled loop at the next tick. It needs no series, because a rolling update causes
+    /// interruptions, but no stall.
     pub(crate) const fn note_stall(&mut self, now: Instant, stall: Stall) {
         self.stall = Some(stall);
         self.stalled_at = now;
@@ -65,6 +68,7 @@ impl Interruptions {
 
     /// Returns whether this node has had a lease ever since the latest update.
     pub(super) fn has_kept_lease(&self, now: Instant) -> bool {
+        // `None` is less than any time, so this is false without a lease.
         self.lease_until > Some(now)
     }
 

@@ -26,7 +26,7 @@ const SAVES_AHEAD_FOR_ALARM: u32 = 60;
 const SAVES_AHEAD_FOR_VALUES: u32 = 100;
 const SAVES_AHEAD_FOR_PAUSE: u32 = 120;
 
-/// The state that has waited, a term, a vote and the new leader's document.
+/// The saves of one election: the state that has waited, a term, a vote and the new leader's document.
 const SAVES_PER_ELECTION_MAX: u32 = 4;
 
 const RESTART_DELAY_MAX: Duration = Duration::from_secs(300);
@@ -43,7 +43,8 @@ pub(crate) struct Wear {
 
 #[derive(Debug, Default)]
 struct Budget {
-    /// That of the largest state so far. The limits must not move back and forth with the size of the state.
+    /// The time between two saves at the steady pace, for the largest state so far. The limits must not move back and
+    /// forth with the size of the state.
     time_per_save: Duration,
     /// When the steady pace has caught up.
     even_at: Instant,
@@ -99,6 +100,7 @@ impl Budget {
         self.even_at == even_at
     }
 
+    /// Returns until when the node is more than this many saves ahead of the steady pace.
     fn ahead_until(&self, saves: u32) -> Instant {
         self.even_at - self.time_per_save * saves
     }

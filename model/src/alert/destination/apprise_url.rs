@@ -22,7 +22,7 @@ const SENDING: &str = "batch cto detect hsreq method optional redirect retry rto
 const EMERGENCY_INTERVAL_S: u32 = 900;
 const EMERGENCY_EXPIRY_S: u32 = 3600;
 
-/// The names of priorities, and their numbers.
+/// The names of priorities, and their numbers. The first and the last entry bound the numbers that a URL may give.
 type Priorities = &'static [(&'static str, i64)];
 const OF_NTFY: Priorities = &[
     ("min", 1),
@@ -60,7 +60,7 @@ struct Parts {
     path: Vec<String>,
     /// The options that are not read yet.
     options: BTreeMap<String, String>,
-    /// The names of those that the service has.
+    /// The names of the options that the service's reader has asked for. An error lists them.
     known: Vec<&'static str>,
 }
 
@@ -156,7 +156,8 @@ impl Parts {
         self.option(names).is_some_and(|value| is_yes(&value))
     }
 
-    /// Takes the priority, by its name, the start of that, or its number. Returns none for a wrong one.
+    /// Takes the priority, by its name, the start of its name, or its number. Returns `None` for a wrong priority, and
+    /// `Some(None)` if the URL has none.
     fn priority(&mut self, names: Priorities) -> Option<Option<i64>> {
         let Some(text) = self.option(&["priority"]) else { return Some(None) };
         let named =
@@ -204,6 +205,7 @@ impl Destination {
     }
 }
 
+/// Returns whether the value of an option means yes, by its start: `yes`, `true`, `1`, `on`, `enable` or `always`.
 fn is_yes(value: &str) -> bool {
     let value = value.to_ascii_lowercase();
     ["y", "t", "1", "on", "en", "al"].iter().any(|start| value.starts_with(start))

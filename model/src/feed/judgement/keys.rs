@@ -77,7 +77,11 @@ fn compare_names(items: &ItemComparison, findings: &mut Findings) {
         let new = plain(&row.item.title);
         // "Lamp" may become "Lamp, old model" when a new "Lamp" arrives.
         let is_reworded = has_words_of(&old, &new) || has_words_of(&new, &old);
+        // A number that is no higher than that of its row may only count the rows.
         let is_position = row.item.sku.as_ref().and_then(|sku| sku.parse().ok()).is_some_and(|sku: u32| sku <= row.row);
+        // The row's name has *arrived* if another key had it before. The stored name has *left* if another key has it
+        // now. If "Saw" and "Vice" swap their numbers, both hold for both rows. Variants share their title, so their
+        // details are compared too.
         let has_moved = if old == new {
             let has_arrived = full_names.lost.contains(&row.item.full_name());
             let has_left = full_names.gained.contains(&stored.full_name());
@@ -133,6 +137,8 @@ impl NameChanges {
     }
 }
 
+/// Returns whether the items whose price has changed have the same set of prices as before, with at least `ITEMS_MIN`
+/// different ones.
 fn are_prices_shuffled(items: &ItemComparison) -> bool {
     let micros = |item: &ItemSummary| item.price.as_ref()?.micros();
     let changed = || items.pairs().filter(|(row, stored)| !row.item.has_price_of(stored));

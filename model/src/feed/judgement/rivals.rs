@@ -68,7 +68,8 @@ fn report_new_prices(
     findings: &mut Findings,
 ) {
     let own = read(now).next().map_or("", |own| &own.name);
-    // The date in the name that is read has not moved on with the others.
+    // Whether the column or sheet that is read has kept its name. If "Price May" is still read while a rival has gone
+    // from "June" to "July", the rival's new name is worth a notice.
     let is_own_name_old = read(now).any(|own| find(before, own).is_some());
     for source in now.iter().filter(|it| matches!(it.standing, Standing::Rival | Standing::Unclear | Standing::Copy)) {
         let reason = format!("the {noun} {:?} may have newer prices than {own:?}, which the feed reads", source.name);

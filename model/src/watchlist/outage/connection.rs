@@ -53,6 +53,7 @@ impl Outages {
         let Some(since_ms) = product.summary.unread().map(|failing| failing.since_ms) else { return false };
         let is_down = self.connection.as_ref().is_some_and(|outage| outage.is_down);
         let together_ms = product.intervals_ms(TOGETHER_INTERVALS).max(TOGETHER_MIN_MS);
+        // While the connection is known to be down, a failure counts however long ago it began.
         let earliest_ms = if is_down { i64::MIN } else { since_ms.saturating_sub(together_ms) };
 
         // A shop answers if any of its products has had an answer since this product's first failure.

@@ -68,7 +68,7 @@ pub struct Outage {
     told: BTreeSet<u32>,
     /// The receivers that have had that notice or an earlier one, and none of an end.
     awaiting_end: BTreeSet<u32>,
-    /// Those of them that have had an earlier one.
+    /// The receivers in `awaiting_end` that have had the notice of an earlier outage, which has not ended.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     told_earlier: BTreeSet<u32>,
 }
@@ -111,7 +111,8 @@ impl Outage {
         self.kind == OutageKind::Connection
     }
 
-    /// Notes that the notice has not reached a receiver. That one hears of no end either, but of the next failure.
+    /// Notes that the notice has not reached a receiver. That receiver gets no notice of the end either, unless it
+    /// knows of an earlier outage. It does get one of the next failure.
     pub fn withdraw(&mut self, receiver: u32) {
         self.told.remove(&receiver);
         if !self.told_earlier.contains(&receiver) {
@@ -150,7 +151,8 @@ impl Outage {
         self.has_ended && self.calm_ms(now_ms) >= RELAPSE_WITHIN_MS
     }
 
-    /// Returns whether no product has entered or left it for long enough, by the interval of this one.
+    /// Returns whether no product has entered or left the outage for long enough. The time is measured in intervals of
+    /// `product`.
     pub(super) fn is_calm(&self, product: &Product, now_ms: i64) -> bool {
         let needed_ms = match self.kind {
             _ if self.is_recurring => RELAPSE_WITHIN_MS,

@@ -64,7 +64,9 @@ impl Outages {
             }
             let report = outage.report_end(check.receivers);
 
-            // An hourly shop gets its notice before the daily ones show that the connection is down. One end tells of both.
+            // A shop that is checked hourly gets its own notice before the daily checks of others show that the
+            // connection is down. The notice that the connection is back then stands for the end of the shop's outage
+            // too.
             let had_no_answer = outage.kind == OutageKind::Access && !outage.is_refusal;
             let was_connection = had_no_answer && disconnected_at_ms >= Some(outage.reported_at_ms);
             if !was_connection {

@@ -93,8 +93,11 @@ impl<'a> Discovery<'a> {
 
     /// Returns the base URL and the response of each member that keeps this node from founding, the latest term first.
     ///
-    /// A first member that has lost its state file looks like one that has never run. With `node.address`, it replaces
-    /// its former self if another has met that. Otherwise the handshake finds out, and the node retires.
+    /// A member objects if its cluster began with other members, or does not list this node.
+    ///
+    /// A first member that has lost its state file looks like one that has never run. With `node.address`, a member
+    /// that has met the former incarnation objects too, so this node joins and replaces its former self. Without
+    /// `node.address`, the handshake finds out, and the node retires.
     pub(super) fn objections(&self) -> Vec<(&String, &Members)> {
         let replaces_itself = self.book.node.address.is_some();
         let objects = |response: &Members| {
