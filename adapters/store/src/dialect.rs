@@ -43,8 +43,8 @@ pub(crate) struct Dialect {
     pub(crate) estimates: &'static str,
     /// Most bytes of a file's content in one statement.
     pub(crate) content_part_len: usize,
-    /// Is 1 for the `path` of a report, and 0 for others. It must be the expression of the indexes.
-    pub(crate) is_report: &'static str,
+    /// Is 1 if `$PATH` is the path of a report, and else 0. It must be the expression of the indexes.
+    is_report: &'static str,
     /// The index that finds items by their text.
     pub(crate) text_index: TextIndex,
     /// Condition: the item has the field `$FIELD`.
@@ -78,6 +78,11 @@ impl Dialect {
         self.phrases
             .iter()
             .fold(statement, |text, (old, new)| if text.contains(old) { text.replace(old, new) } else { text })
+    }
+
+    /// Returns an expression that is 1 if this column has the path of a scraper's report, and else 0.
+    pub(crate) fn is_report(&self, column: &str) -> String {
+        self.is_report.replace("$PATH", column)
     }
 
     /// Returns a query that reads `columns` of some items once for each row of the query `each`. `some` has the clauses
@@ -130,7 +135,7 @@ static POSTGRES: Dialect = Dialect {
         (SELECT CAST(reltuples AS BIGINT) FROM pg_class WHERE oid = 'mails'::regclass) AS mails",
     // The driver copies each statement several times.
     content_part_len: 8 * 1024 * 1024,
-    is_report: "(CAST(path ~ '-[0-9]{8}T[0-9]{6}Z-[0-9a-f]{8}(-part[0-9]{3}of[0-9]{3})?[.](csv|json)$' AS INTEGER))",
+    is_report: "(CAST($PATH ~ '-[0-9]{8}T[0-9]{6}Z-[0-9a-f]{8}(-part[0-9]{3}of[0-9]{3})?[.](csv|json)$' AS INTEGER))",
     text_index: TextIndex::Trigram,
     has_field: "fields ? $FIELD",
     field_is: "COALESCE(fields -> $FIELD ->> 'amount', fields ->> $FIELD) = $VALUE",
@@ -199,7 +204,7 @@ static SQLITE: Dialect = Dialect {
     // Appending rewrites all that is there. In parts of 8 MiB, a file of 56 MiB took 427 MiB of writes instead of 115,
     // and 66 MiB more memory.
     content_part_len: 64 * 1024 * 1024,
-    is_report: "(replace(path, '.json', '.csv') GLOB
+    is_report: "(replace($PATH, '.json', '.csv') GLOB
     '*-[12][0-9][0-9][0-9][01]???T[0-2]?????Z-[0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f].csv'
     OR replace(path, '.json', '.csv') GLOB
     '*-[12][0-9][0-9][0-9][01]???T[0-2]?????Z-[0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f]-part???of???.csv')",
@@ -223,7 +228,7 @@ mod tests {
 
     #[test]
     fn reports_are_told_by_the_indexed_expressions() {
-        assert!(include_str!("../migrations/sqlite/0022_lists.sql").contains(SQLITE.is_report));
-        assert!(include_str!("../migrations/postgres/0022_lists.sql").contains(POSTGRES.is_report));
+        assert!(include_str!("../migrations/sqlite/0022_lists.sql").contains(&SQLITE.is_report("path")));
+        assert!(include_str!("../migrations/postgres/0022_lists.sql").contains(&POSTGRES.is_report("path")));
     }
 }

@@ -190,7 +190,7 @@ impl Store {
 
     /// Returns the expired files that no feed has taken. Some may wait for one, because it is paused or the leader is busy.
     pub async fn unread_files(&self, expired: &Expired, since_ms: i64) -> Result<Vec<FetchedFile>, DatabaseError> {
-        let select = UNREAD.replace("/* is report */", self.dialect.is_report);
+        let select = UNREAD.replace("/* is report */", &self.dialect.is_report("path"));
         let values = Values::new(&[&since_ms, &expired.files])?;
         self.session().await?.run_composed(select, values).await?.all()
     }

@@ -104,10 +104,11 @@ impl RoundMember<'_> {
         // long import would otherwise defer all alerts of its shop.
         let Some(result) = self.result else { return lacks_result };
 
-        // A check that a user has asked for is always awaited. Example: they press "Check now" for two products while the
+        // A check that a user asks for during the wait is awaited too. Example: they press "Check now" for two products while the
         // alert of the round before still waits. That alert must not leave with one new result and without the other.
         let is_asked_for = self.schedule.served_at_ms != Some(self.wanted_at_ms);
-        if result.started_at_ms < self.wanted_at_ms && (is_asked_for || lacks_result) {
+        let has_new_request = self.wanted_at_ms > since_ms.max(result.started_at_ms);
+        if has_new_request && (is_asked_for || lacks_result) {
             return true;
         }
 

@@ -47,34 +47,34 @@ const WITH_IDS: &str = "
 // the index on that column provides this order. The same goes for `kind` and `item_id`. A comparison of rows would not
 // limit the range of the index in either database.
 //
-// `between` replaces each ` ASC` by ` DESC` to read the latest changes first.
+// `between` replaces `$ORDER` by `ASC` or `DESC`.
 const OF_ALL: &str = "
     SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
-    WHERE id > $1 AND id <= $2 ORDER BY id ASC LIMIT $3";
+    WHERE id > $1 AND id <= $2 ORDER BY id $ORDER LIMIT $3";
 const OF_KIND: &str = "
     SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
-    WHERE kind IN ($5, $5) AND id > $1 AND id <= $2 ORDER BY kind ASC, id ASC LIMIT $3";
+    WHERE kind IN ($5, $5) AND id > $1 AND id <= $2 ORDER BY kind $ORDER, id $ORDER LIMIT $3";
 // PostgreSQL's index by kind leaves out the kind `changed`, so this query is ordered by the primary key alone.
 const CHANGED: &str = "
     SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
-    WHERE kind = $5 AND id > $1 AND id <= $2 ORDER BY id ASC LIMIT $3";
+    WHERE kind = $5 AND id > $1 AND id <= $2 ORDER BY id $ORDER LIMIT $3";
 const OF_SITE: &str = "
     SELECT * FROM (SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
-        WHERE site IN ($4, $4) AND kind = 'new' AND id > $1 AND id <= $2 ORDER BY site ASC, id ASC LIMIT $3) AS added
+        WHERE site IN ($4, $4) AND kind = 'new' AND id > $1 AND id <= $2 ORDER BY site $ORDER, id $ORDER LIMIT $3) AS added
     UNION ALL SELECT * FROM (SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
-        WHERE site IN ($4, $4) AND kind = 'changed' AND id > $1 AND id <= $2 ORDER BY site ASC, id ASC LIMIT $3) AS changed
+        WHERE site IN ($4, $4) AND kind = 'changed' AND id > $1 AND id <= $2 ORDER BY site $ORDER, id $ORDER LIMIT $3) AS changed
     UNION ALL SELECT * FROM (SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
-        WHERE site IN ($4, $4) AND kind = 'gone' AND id > $1 AND id <= $2 ORDER BY site ASC, id ASC LIMIT $3) AS gone
+        WHERE site IN ($4, $4) AND kind = 'gone' AND id > $1 AND id <= $2 ORDER BY site $ORDER, id $ORDER LIMIT $3) AS gone
     UNION ALL SELECT * FROM (SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
-        WHERE site IN ($4, $4) AND kind = 'back' AND id > $1 AND id <= $2 ORDER BY site ASC, id ASC LIMIT $3) AS back
-    ORDER BY id ASC LIMIT $3";
+        WHERE site IN ($4, $4) AND kind = 'back' AND id > $1 AND id <= $2 ORDER BY site $ORDER, id $ORDER LIMIT $3) AS back
+    ORDER BY id $ORDER LIMIT $3";
 const OF_SITE_AND_KIND: &str = "
     SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
-    WHERE site IN ($4, $4) AND kind = $5 AND id > $1 AND id <= $2 ORDER BY site ASC, id ASC LIMIT $3";
+    WHERE site IN ($4, $4) AND kind = $5 AND id > $1 AND id <= $2 ORDER BY site $ORDER, id $ORDER LIMIT $3";
 const OF_ITEM: &str = "
     SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
     WHERE item_id IN ($6, $6) AND $4 IN ('', site) AND $5 IN ('', kind) AND id > $1 AND id <= $2
-    ORDER BY item_id ASC, id ASC LIMIT $3";
+    ORDER BY item_id $ORDER, id $ORDER LIMIT $3";
 
 #[derive(Deserialize)]
 struct ChangeRow {
@@ -172,7 +172,7 @@ pub(crate) async fn between(
         (None, None, Some(_)) => OF_KIND,
         (None, None, None) => OF_ALL,
     };
-    let select = if first == First::Latest { select.replace(" ASC", " DESC") } else { select.to_owned() };
+    let select = select.replace("$ORDER", if first == First::Latest { "DESC" } else { "ASC" });
     let site = site.as_deref().unwrap_or_default();
     let kind = kind.map(ChangeKind::name).unwrap_or_default();
     let values = Values::new(&[&after, &last, &limit, &site, &kind, &item.as_deref()])?;

@@ -52,7 +52,7 @@ impl Store {
         let limit = cursor::limit(limit)?;
         let end = cursor.map(|cursor| Cursor::decode(LIST, cursor)).transpose()?;
         let end = end.unwrap_or(Cursor { stored_at_ms: i64::MAX, key: String::new() });
-        let is_report = self.dialect.is_report.replace("(path", "(entry.path");
+        let is_report = self.dialect.is_report("entry.path");
         let kind = reports.map(|reports| format!("AND {is_report} = {}", u8::from(reports))).unwrap_or_default();
         let mut session = self.session().await?;
         let mut rows: Vec<FileRow> = Vec::new();

@@ -37,21 +37,33 @@ const SELECT: &str = "
         gone_at_ms, old_price, price_changed_at_ms, price_change, last_known, retired_at_ms, sort_title, gtin, mpn
     FROM items WHERE id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
 
+/// The part that [`WRITE_NEW`] and [`WRITE_ALL`] share.
+macro_rules! insert {
+    () => {
+        "
+        INSERT INTO items (id, site, url, title, fields, scraped_at_ms, stored_at_ms, revision, gtin, search_text, sort_title,
+            price_currency, price_micros, confirmed_at_ms, gone_at_ms, old_price, price_changed_at_ms, price_change,
+            last_known, retired_at_ms, mpn, stock, fingerprint, first_stored_at_ms, summarized_at_ms, derived_at_ms, term)
+        SELECT value ->> 0 AS id, value ->> 1 AS site, value ->> 2 AS url, value ->> 3 AS title, value -> 4 AS fields,
+            CAST(value ->> 5 AS BIGINT) AS scraped_at_ms, CAST(value ->> 6 AS BIGINT) AS stored_at_ms,
+            CAST(value ->> 7 AS BIGINT) AS revision, value ->> 8 AS gtin, value ->> 9 AS search_text,
+            value ->> 10 AS sort_title, value ->> 11 AS price_currency, CAST(value ->> 12 AS BIGINT) AS price_micros,
+            CAST(value ->> 13 AS BIGINT) AS confirmed_at_ms, CAST(value ->> 14 AS BIGINT) AS gone_at_ms,
+            value ->> 15 AS old_price, CAST(value ->> 16 AS BIGINT) AS price_changed_at_ms,
+            CAST(value ->> 17 AS BIGINT) AS price_change, value ->> 18 AS last_known,
+            CAST(value ->> 19 AS BIGINT) AS retired_at_ms, value ->> 20 AS mpn, value ->> 21 AS stock,
+            CAST(value ->> 22 AS BIGINT) AS fingerprint, $2, $2, $2, $3
+        FROM jsonb_array_elements($1::jsonb) WHERE true"
+    };
+}
+
+/// Inserts items that are not stored yet.
+const WRITE_NEW: &str = insert!();
+
 /// Inserts items, or replaces their rows.
-const WRITE_ALL: &str = "
-    INSERT INTO items (id, site, url, title, fields, scraped_at_ms, stored_at_ms, revision, gtin, search_text, sort_title,
-        price_currency, price_micros, confirmed_at_ms, gone_at_ms, old_price, price_changed_at_ms, price_change,
-        last_known, retired_at_ms, mpn, stock, fingerprint, first_stored_at_ms, summarized_at_ms, derived_at_ms, term)
-    SELECT value ->> 0 AS id, value ->> 1 AS site, value ->> 2 AS url, value ->> 3 AS title, value -> 4 AS fields,
-        CAST(value ->> 5 AS BIGINT) AS scraped_at_ms, CAST(value ->> 6 AS BIGINT) AS stored_at_ms,
-        CAST(value ->> 7 AS BIGINT) AS revision, value ->> 8 AS gtin, value ->> 9 AS search_text,
-        value ->> 10 AS sort_title, value ->> 11 AS price_currency, CAST(value ->> 12 AS BIGINT) AS price_micros,
-        CAST(value ->> 13 AS BIGINT) AS confirmed_at_ms, CAST(value ->> 14 AS BIGINT) AS gone_at_ms,
-        value ->> 15 AS old_price, CAST(value ->> 16 AS BIGINT) AS price_changed_at_ms,
-        CAST(value ->> 17 AS BIGINT) AS price_change, value ->> 18 AS last_known,
-        CAST(value ->> 19 AS BIGINT) AS retired_at_ms, value ->> 20 AS mpn, value ->> 21 AS stock,
-        CAST(value ->> 22 AS BIGINT) AS fingerprint, $2, $2, $2, $3
-    FROM jsonb_array_elements($1::jsonb) WHERE true
+const WRITE_ALL: &str = concat!(
+    insert!(),
+    "
     ON CONFLICT (id) DO UPDATE SET (site, url, title, fields, scraped_at_ms, stored_at_ms, revision, gtin, search_text,
         sort_title, price_currency, price_micros, confirmed_at_ms, gone_at_ms, old_price, price_changed_at_ms,
         price_change, last_known, retired_at_ms, mpn, stock, fingerprint, summarized_at_ms, derived_at_ms, term)
@@ -60,7 +72,8 @@ const WRITE_ALL: &str = "
         excluded.price_micros, excluded.confirmed_at_ms, excluded.gone_at_ms, excluded.old_price,
         excluded.price_changed_at_ms, excluded.price_change, excluded.last_known, excluded.retired_at_ms,
         excluded.mpn, excluded.stock, excluded.fingerprint, excluded.summarized_at_ms, excluded.derived_at_ms,
-        excluded.term)";
+        excluded.term)"
+);
 
 /// Updates items whose *keys* stay the same: `site`, `sort_title`, `gtin`, `mpn` and `gone_at_ms`.
 ///
@@ -189,8 +202,7 @@ impl Batches {
     /// Writes the rows. An item whose content has changed gets the time of the transaction as its `stored_at_ms`.
     pub(crate) async fn write(self, write: &mut Write) -> Result<(), DatabaseError> {
         let Self { new, whole, values, noted } = self;
-        let insert = WRITE_ALL.split("ON CONFLICT").next().unwrap_or(WRITE_ALL);
-        for (statement, rows) in [(insert, new), (WRITE_ALL, whole), (WRITE_VALUES, values)] {
+        for (statement, rows) in [(WRITE_NEW, new), (WRITE_ALL, whole), (WRITE_VALUES, values)] {
             if let Some(rows) = rows {
                 write.session.run(statement, &[&rows, &write.now_ms, &write.term]).await?;
             }
