@@ -206,7 +206,7 @@ static SQLITE: Dialect = Dialect {
     content_part_len: 64 * 1024 * 1024,
     is_report: "(replace($PATH, '.json', '.csv') GLOB
     '*-[12][0-9][0-9][0-9][01]???T[0-2]?????Z-[0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f].csv'
-    OR replace(path, '.json', '.csv') GLOB
+    OR replace($PATH, '.json', '.csv') GLOB
     '*-[12][0-9][0-9][0-9][01]???T[0-2]?????Z-[0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f]-part???of???.csv')",
     text_index: TextIndex::Fts5,
     // `json_each` instead of a JSON path, because a field may have any name.
