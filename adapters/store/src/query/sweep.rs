@@ -14,7 +14,7 @@ pub(crate) struct Sweep {
 /// For example, `change` is `DELETE FROM inbox WHERE message_id IN`, and `rows` is `SELECT message_id FROM inbox LIMIT 500`.
 macro_rules! sweep {
     (change: $change:expr, rows: $rows:expr $(,)?) => {
-        $crate::query::sweep::Sweep { query: $rows, statement: concat!($change, " (", $rows, ")") }
+        Sweep { query: $rows, statement: concat!($change, " (", $rows, ")") }
     };
 }
 
