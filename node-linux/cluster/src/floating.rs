@@ -7,6 +7,15 @@
 //!
 //! - `place`, `slot`, `addresses`, `renewal`: where an address belongs, and how it gets and stays there.
 //! - `peers`, `prober`, `alarms`: what the other members and the network say, and what follows from it.
+//!
+//! The terms of these modules:
+//!
+//! - The *place* of an address is its interface, and the prefix that it has there.
+//! - A *stray* is a floating address that another tool has put on a member. The leader *withholds* such an address: it does
+//!   not add it.
+//! - A *rival* is another machine that answers on the network for an address that this node has.
+//! - A *neighbour* is a machine in `node.floating_neighbours`, such as the gateway.
+//! - A *bystander* is a member that never leads, such as a witness. It only reports its strays.
 
 mod addresses;
 mod alarms;
@@ -142,10 +151,11 @@ impl Keeper {
     /// Keeps the addresses for the time of one claim, and drops it when they are gone.
     async fn keep(&mut self, mut hold: LeaseHold) {
         let mut schedule = RenewalSchedule::new(self.monitor.settings());
+        // The claims of program and hook on the lifetime of the addresses. None until all addresses are there.
         let mut holders = None::<Arc<Holders>>;
         let mut is_ending = false;
         let mut had_rival = false;
-        // Without it, the next renewal notices a removal.
+        // If the subscription fails, a removed address is only noticed at the next renewal.
         let removals = Removals::subscribe().ok();
         while hold.lease().is_some() {
             is_ending |= hold.is_release_requested();
@@ -153,7 +163,7 @@ impl Keeper {
                 break;
             }
 
-            // Clients may still send to a rival that has gone.
+            // When a rival has gone, clients may still send to its Ethernet address. So announce the addresses again.
             let has_rival = !self.prober.findings().rivals.is_empty();
             if std::mem::replace(&mut had_rival, has_rival) && !has_rival {
                 schedule.announce_again();

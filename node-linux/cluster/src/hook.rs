@@ -90,7 +90,8 @@ impl Hook {
     async fn lease_ending(&self, claim: &mut Claim) {
         while !claim.hold.is_release_requested() {
             let lease = claim.lease();
-            // A third of the time by which a renewal can be late.
+            // The hook is told this long before the lease ends: a third of the time by which a renewal can be late. With a
+            // lease of 250 ms that is renewed every 50 ms, that is 67 ms.
             let notice = lease.length.saturating_sub(self.renewal) / 3;
             let Some(wait) = lease.end.checked_sub(BootTime::now().since_boot() + notice) else { return };
             let _ = timeout(wait, claim.hold.changed()).await;

@@ -200,7 +200,9 @@ impl JobMonitor {
                 let state = state.borrow_and_update();
                 (state.reluctance(now), state.is_unhealthy(), state.next_change(now))
             };
-            // The core's own attempts become rare when successors have not lasted. The check has thresholds instead.
+            // A reluctant leader hands over by itself, but the election tries that ever more rarely if successors have not
+            // lasted. A failed check need not wait for that, because `node.check_failures` and `node.check_passes` already
+            // keep it from flapping.
             if reluctance.is_some() && is_unhealthy && led_term.is_some() {
                 commander.explain_as(CHECK_FAILED.code, CHECK_FAILED.text).await;
                 let _ = commander.command(Command::Transfer(None)).await;

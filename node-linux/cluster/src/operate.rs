@@ -164,8 +164,10 @@ pub fn format_span(ms: u64) -> String {
     }
 }
 
-/// The result of a round of requests to all members, and when the round began. Callers that wait at the same time share
-/// the next round, so that strangers cannot multiply their requests through a node.
+/// The result of a round of requests to all members, and when the round began.
+///
+/// Callers that wait at the same time share the next round. Reports need no token, and without the sharing each request of
+/// a stranger would cause one to every member.
 struct SharedRound<T>(Mutex<Option<(Instant, T)>>);
 
 impl<T: Clone> SharedRound<T> {

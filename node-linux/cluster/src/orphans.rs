@@ -14,7 +14,8 @@ use tokio::{
     time::sleep,
 };
 
-/// Time for the owner of a child to fetch its exit status. Until then it hides the other zombies.
+/// Time for the owner of a child to fetch its exit status. Until then, `first_zombie` keeps returning that child, and no
+/// orphan behind it can be reaped.
 const OWNER_TIME: Duration = Duration::from_millis(20);
 
 /// The ids of all [`OwnChild`]ren.

@@ -14,7 +14,8 @@ pub fn without_accounts(text: &str) -> String {
     for part in parts {
         let word = part.split(|char: char| char.is_whitespace() || char == '"').next().unwrap_or_default();
         let authority = word.split(['/', '?', '#']).next().unwrap_or_default();
-        // A password may have a slash that nobody has encoded. After a host, a colon begins a number.
+        // A password may have a slash that nobody has encoded, as in `user:pa/ss@host`. The authority then seems to be
+        // `user:pa`. That shows, because what follows its colon is no port.
         let is_cut =
             authority.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_err() && !port.contains(']'));
         let rest = authority.rfind('@').or(word.rfind('@').filter(|_| is_cut)).and_then(|at| part.get(at..));

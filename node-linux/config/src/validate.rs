@@ -86,7 +86,7 @@ impl Check<'_> {
         }
     }
 
-    /// Returns the first of these keys that is set, or the first one.
+    /// Returns the key to blame for a conflict between two: the first, unless only the second is set.
     fn set_among(&self, [first, second]: [Path; 2]) -> Path {
         if !self.is_set(&first) && self.is_set(&second) { second } else { first }
     }

@@ -78,13 +78,16 @@ pub fn parse(text: &str, deadline: Deadline) -> Result<Html, Unreadable> {
     builder.finish()
 }
 
-/// Builds a tree from tokens, and checks the limits after each, because each can repeat all open formatting elements.
+/// Builds a tree from tokens. It checks the limits after each token, because one token can make the parser copy all open
+/// formatting elements, such as `<b>`.
 struct Builder {
     tree: TreeBuilder<<HtmlTreeSink as TreeSink>::Handle, HtmlTreeSink>,
     deadline: Deadline,
-    /// The nodes that have been counted, the elements among them, and the nodes with their attributes.
+    /// The nodes that have been counted.
     nodes: usize,
+    /// The elements among those nodes.
     elements: usize,
+    /// The nodes plus their attributes, which `NODES_MAX` limits.
     size: usize,
     steps: usize,
 }

@@ -51,6 +51,7 @@ impl Line {
         let mut line = Self::default();
         line.push_children(*element, Style::default());
         if line.text.is_empty() {
+            // Nothing is shown, so read again. With this flag, `push_children` includes the hidden elements.
             line.hidden = true;
             line.push_children(*element, Style::default());
         }

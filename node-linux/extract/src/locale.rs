@@ -99,7 +99,7 @@ impl<'a> Locale<'a> {
             (&[only], _) => (only, true),
             (_, Some(local)) if declared.contains(&local) => (local, true),
             (&[first, ..], _) => (first, false),
-            // Many shops keep the `en-US` of their template.
+            // Many shops keep the `en-US` of their template. So the region is not certain if the domain contradicts it.
             ([], Some(local)) => (local, domain.is_none_or(|domain| domain == local)),
             ([], None) => {
                 let home = HOME_COUNTRIES.iter().find(|(language, _)| Some(*language) == hints.language.as_deref());

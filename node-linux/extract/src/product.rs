@@ -96,10 +96,13 @@ pub struct Product {
     pub url: Option<Url>,
     /// What distinguishes a variant from the others, in every run.
     pub variant: Option<String>,
-    /// The `variant` of the whole product, if the variants were once read as one and this one had its price. It is
-    /// empty for a product without one.
+    /// The `variant` under which the whole product was stored, if this variant takes over that item.
+    ///
+    /// A product may be read as one item in one run, and as several variants in another. One variant with the price of the
+    /// whole product then continues its item. The text is empty if the whole product had no `variant`.
     pub former: Option<String>,
-    /// The `variant` that it has while other variants share its identifier.
+    /// The longer `variant` that this one gets when other variants have the same identifier: `SKU/DETAIL`, where the detail
+    /// is a GTIN, the shop's number, or colour and size.
     pub refined: Option<String>,
     /// Whether the URL of the page selects this variant.
     pub is_named: bool,
@@ -211,6 +214,7 @@ fn read_own(
     let has_price = own.iter().chain([&open_graph]).any(|it| it.price.is_some()) && !own.is_empty();
     let needs_state = !has_price && evidence.may_hide_product(&own);
     if needs_state {
+        // Only scripts with "ric" are parsed. It is a part of both "price" and "Price".
         let state = state::read(evidence, &["ric"], locale, deadline)?;
         omissions.extend(state.is_cut.then(|| too_large("the JSON in a script")));
         merge::add_script_data(&mut own, state.entries, &guessed, evidence);

@@ -1,4 +1,8 @@
 //! The first start of a node: it founds a cluster together with `node.members`, or joins a running one.
+//!
+//! A cluster's *origin* is a hash of the members that it began with. A node that may found a cluster first asks the others.
+//! One of them *objects* if its response shows that this node must join instead, for example because it has another origin:
+//! see `Discovery::objections`. A node that joins asks the leader again and again, until it is a member.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -57,7 +61,7 @@ pub(super) struct Newcomer<'a> {
     pub(super) has_token: bool,
     /// The id in the state file, if an earlier attempt to join was interrupted.
     pub(super) saved_id: Option<u16>,
-    /// The origin of the cluster that it has tried to join.
+    /// The origin of the cluster that this node tried to join in that attempt.
     pub(super) saved_origin: Option<u32>,
 }
 
@@ -132,6 +136,9 @@ impl Newcomer<'_> {
     }
 
     /// Adds this node under a new id. It replaces the member that had its address, with the same kind and priority.
+    ///
+    /// `predecessor` keeps the removed member for the next attempt, in case this one fails between the removal and the
+    /// addition.
     async fn join_by_address(
         &self,
         own: &Address,
@@ -140,6 +147,7 @@ impl Newcomer<'_> {
         predecessor: &mut Option<MemberInfo>,
     ) -> Result<(u16, Members), JoinError> {
         let listed = members.member_at(&own.udp);
+        // An entry that the leader has never met may have been added for this node. Then the node takes its id.
         let is_expected = |member: &MemberInfo| {
             let has_own_id = self.book.node.address.is_none() && member.id == self.book.node.id;
             !member.met && (member.joining || member.kind == "observer" || has_own_id)

@@ -14,7 +14,8 @@ pub struct LeaderSearch<'a> {
     urls: VecDeque<String>,
     /// The origin that the cluster must have.
     origin: Option<u32>,
-    /// Term and origin of the latest recovered cluster that has answered. Members from before it do not count.
+    /// Term and origin of the latest recovered cluster that has answered. A recovery changes the origin, so a member with
+    /// another origin has missed it, and its response is refused.
     recovery: Option<(u64, u32)>,
 }
 

@@ -1,4 +1,9 @@
 //! `/v1/members` and `/v1/value`: the members of the election and the value that they share, and changes of both.
+//!
+//! The election replicates one *document*: the members and a value of bytes. On Linux, that value is a `Directory` with the
+//! members' addresses and the user's text. Only the leader changes the document, and a change is *committed* when a
+//! majority has confirmed it. A member with little storage may have no room for a larger document, and then does not
+//! confirm it.
 
 use std::time::Duration;
 
@@ -48,13 +53,14 @@ pub(super) struct ValueCondition {
 /// The purpose of a request. Each treats an unreadable shared value differently.
 #[derive(Clone, Copy)]
 enum Purpose {
-    /// Leaves such a value alone.
+    /// Leaves an unreadable value alone.
     Read,
-    /// Refuses it.
+    /// Fails if the value is unreadable, because the member's address must be written into it.
     SetMember,
     /// Changes only the members.
     RemoveMember,
-    /// Replaces a damaged value, and refuses a later one. A fenced value is only for the present term.
+    /// Replaces a damaged value, but fails if the value has the format of a later release. `is_fenced` says that the
+    /// request names a term, and must not take effect in another.
     SetValue { is_fenced: bool },
 }
 
@@ -251,6 +257,7 @@ async fn commit(
     plan: impl Fn(&Members, &mut Directory) -> Result<Option<MemberChange>, String>,
 ) -> Result<ClusterView, Problem> {
     let deadline = Instant::now() + CHANGE_TIME_MAX;
+    // The version that this request has written. From then on, the loop only waits until it is committed.
     let mut written: Option<DocumentVersion> = None;
     loop {
         let view = election.commander.view().await.map_err(|error| unavailable(&error))?;
@@ -270,6 +277,7 @@ async fn commit(
             let mut after = before.clone();
             let member = plan(&members, &mut after).map_err(conflict)?;
             let writes_value = must_write_value(&view, purpose, member.is_some() || after != before)?;
+            // If the document is still not committed after half of the time, try to shrink it: see `is_dispensable`.
             let is_late = Instant::now() + CHANGE_TIME_MAX / 2 >= deadline;
             let clears_value = purpose.may_undo()
                 && member.is_none()
@@ -286,7 +294,8 @@ async fn commit(
                 let value = if writes_value { encode(&after, member)? } else { clears_value.then(Vec::new) };
                 match election.commander.change(version, member, value.clone()).await {
                     Ok(version) => written = is_change.then_some(version),
-                    // The first change writes all addresses. If it takes the leader's vote, they go ahead of it.
+                    // The first change writes all addresses, so the value grows. That is refused in a change that also
+                    // takes the leader's vote. So write the value alone now, and change the member in a later pass.
                     Err(DriverError::Change(ChangeError::GrowsWhileLeaving)) if is_voter(&view) => {
                         let result = election.commander.change(version, None, value).await;
                         obstacle = result.err().map(|error| error.to_string());

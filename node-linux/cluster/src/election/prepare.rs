@@ -99,8 +99,11 @@ fn has_joined_under_new_id(node: &config::Node, state: &State, id: u16) -> bool 
     addresses.get(&NodeId(id)) == Some(&listed.address) || node.members.iter().all(|member| member.id != id)
 }
 
-/// Makes a node wait for the program of an earlier release, whose guard outlives a node that was killed. The state of
-/// such a release does not say how long its lease was, and no other member need know of it.
+/// Makes the node wait at its start if a program of an earlier release may still run.
+///
+/// The guard of such a release outlives a node that was killed. The state file of that release does not say how long its
+/// lease was (the *promise*), and the other members may not know of the lease either. So if an orphaned guard runs, the
+/// node assumes a lease of `PROMISE_ASSUMED`.
 fn covering_orphaned_program(state: State) -> State {
     let may_run = state.promise().is_none() && processes::has_orphan("lease-guard");
     if may_run { state.with_promise(Some(PROMISE_ASSUMED)) } else { state }

@@ -67,6 +67,8 @@ impl Search {
             origins.set(f64::from(u8::from(rivals.iter().any(|rival| rival.has_other_origin))));
             leases.set(f64::from(u8::from(rivals.iter().any(|rival| rival.has_lease_too))));
 
+            // Only one alarm is shown. A rival with a lease is the worst, and comes first because `false` sorts before
+            // `true`.
             let alarm = rivals.into_iter().min_by_key(|rival| !rival.has_lease_too).map(|rival| rival.alarm);
             if alarm != raised {
                 let side_task = health.side_task(ALARM_NAME);
@@ -91,7 +93,8 @@ impl Search {
             return None;
         }
 
-        // One lease before and after the response rules out that the leadership has only moved in between.
+        // This node must have a lease of the same term before and after the other node's response. Otherwise the leadership
+        // may only have moved in between.
         let leased_term = self.leased_term();
         let has_lease_too = leased_term.is_some()
             && self.client.leader(url).await.is_ok_and(|leader| leader.is_some())

@@ -8,6 +8,13 @@
 //! The guard's standard input is a socket, on which the node sends deadlines. At the first deadline, or when the socket
 //! closes, the guard stops the program. It sends its reports over the same socket, because a write to a full standard
 //! error would block it. It sleeps until a line arrives, a child ends, or its timer fires.
+//!
+//! The node sends two deadlines with each renewal: SIGTERM when half of the lease is left, and SIGKILL when a tenth is
+//! left. So with a lease of 2 s that is not renewed, the program gets SIGTERM after 1 s, and SIGKILL after 1.8 s.
+//!
+//! The program's process begins as the *gate*, which waits while the guard moves it into a cgroup. After the first
+//! deadlines have arrived, the gate executes the program. The *sentinel* is a shell that reads a pipe from the guard. If
+//! the guard dies, the pipe closes, and the sentinel kills the program.
 
 use std::{
     env,
@@ -42,7 +49,8 @@ use crate::processes;
 /// First argument of the processes of this file. They are not for users, so `--help` does not list them.
 const INTERNAL: &str = "internal";
 
-/// Longest time to stop for the children of a program that has ended by itself. The job runs nowhere meanwhile.
+/// Longest time that the children of a program get to stop, after the program has ended by itself. It is short, because the
+/// job runs on no node meanwhile.
 const LEFTOVER_TIME_MAX: Duration = Duration::from_secs(1);
 
 /// The sentinel kills the program if the guard dies. It is a shell, so that a signal to all processes of Symphony

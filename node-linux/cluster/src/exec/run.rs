@@ -34,8 +34,10 @@ use crate::{
 const KILL_INTERVAL_MIN: Duration = Duration::from_millis(2);
 const KILL_INTERVAL_MAX: Duration = Duration::from_secs(1);
 
-/// A renewal that adds less than this part of a lease does not wake the guard. With a lease of 2 s and a heartbeat of
-/// 100 ms, that is every second one. The guard's deadlines are then a little early, and never late.
+/// A renewal that adds less than a sixteenth of the lease is not sent to the guard, so that the guard wakes less often.
+///
+/// With a lease of 2 s and a heartbeat of 100 ms, every second renewal is left out. The guard's deadlines are then a little
+/// early, and never late.
 const RENEWAL_PARTS: u32 = 16;
 
 /// One run of the program.

@@ -17,8 +17,10 @@ use super::{
 
 /// The part of [`REMOVAL_DELAY_MAX`] that is for the request to the kernel.
 const REQUEST_TIME_MAX: Duration = Duration::from_millis(100);
-/// Lists that must all lack an address before it counts as gone, if they changed while they were read. On a host of
-/// containers, every list may do so.
+/// Most readings of the kernel's list of addresses in a row.
+///
+/// A list that changed while it was read may have gaps. So if such a list lacks an address, it is read again. The number is
+/// limited, because on a host of containers every list may change while it is read.
 const READINGS_MAX: usize = 3;
 
 /// Checks the rights of this process, and that each address has an interface. Changes nothing.
@@ -114,8 +116,9 @@ impl Addresses {
         Ok(self.slots.iter_mut().filter_map(|slot| slot.locate(interfaces).err()).collect())
     }
 
-    /// Gives the addresses a lifetime of `seconds`, if the lease, of which `left` tells the rest, allows it. Removes
-    /// those in `withheld`. Returns whether one was not there.
+    /// Gives the addresses a lifetime of `seconds`, if that fits into the lease. `left` returns the remaining lease.
+    ///
+    /// Removes the addresses in `withheld`. Returns whether an address was added, and not only renewed.
     pub(super) fn set(
         &mut self,
         seconds: u32,
@@ -145,8 +148,10 @@ impl Addresses {
         Ok(is_new)
     }
 
-    /// Leaves the interfaces on which an address has taken the place of the machine's own. Linux then deletes their
-    /// routes, before a script adds the new ones. The next renewal brings the address back, and repeats what fails here.
+    /// Removes each floating address from its interface if the machine has lost its own address there.
+    ///
+    /// Otherwise the floating address would keep the interface's routes alive. Without it, Linux deletes them, before a
+    /// script adds the new ones. Errors are ignored: the next renewal brings the address back, and repeats what fails here.
     pub(super) fn vacate(&mut self) {
         if self.read().is_ok()
             && let Some(interfaces) = &mut self.interfaces

@@ -52,9 +52,13 @@ impl Alarms {
     }
 }
 
-/// Returns the silent neighbours that a better voter reaches, or has reached according to `before`.
+/// Returns the neighbours that are silent for this node, although a better connected voter reaches them.
 ///
-/// The memory keeps the addresses from returning to a dead network when the neighbour falls silent for all.
+/// A voter is better connected if it can have the same addresses, and every neighbour that is silent there is silent here
+/// too.
+///
+/// `before` is the previous result. A neighbour stays in the result for as long as it is silent here, even if it falls
+/// silent for all nodes. Otherwise the addresses could return to this node's dead network.
 pub(super) fn reached_only_by_others(own: &FloatingReport, peers: &[Peer], before: &[IpAddr]) -> Vec<IpAddr> {
     let voters = peers.iter().filter(|it| it.is_voter && !it.report.paused && it.asked_at.elapsed() < REACHED_AGE_MAX);
     let better = voters.filter_map(|peer| peer.report.floating.as_ref()).filter(|theirs| {

@@ -42,7 +42,8 @@ pub(super) trait Links {
 }
 
 impl Place {
-    /// Finds the place of an address. `around` has the machine's own addresses whose subnets contain it.
+    /// Finds the place of an address. `around` has the machine's own addresses whose subnets contain it, and `last` is the
+    /// latest place that worked.
     pub(super) fn find(
         Wanted { address: wanted, is_only_on_loopback }: &Wanted,
         around: &[Assigned],
@@ -53,7 +54,8 @@ impl Place {
         let named = named_link(wanted, last, links)?;
         let own_on =
             |link: &Link| around.iter().map(|own| own.address).find(|own| own.link == link.index).map(|own| own.net);
-        // Every interface has the link-local subnet, so that one cannot move.
+        // An address that was in a subnet of the machine follows that subnet to another interface. A link-local address
+        // does not, because every interface has that subnet.
         let is_link_local = matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local());
         let had_subnet = last.is_some_and(|last| last.own.is_some());
         let follows_subnet = had_subnet && !is_link_local;
@@ -119,8 +121,10 @@ fn named_link(wanted: &FloatingAddress, last: Option<&Place>, links: &mut impl L
     Ok(link)
 }
 
-/// Returns the interface with the smallest subnet around the address. Of several, it takes one that works, and then the
-/// last one.
+/// Returns the interface with the smallest subnet around the address.
+///
+/// Among several, it prefers one that is no port of a bridge or bond, then one that is up, and then the interface of the
+/// `last` place. If that leaves several, it fails.
 fn link_of_subnet(
     wanted: &FloatingAddress,
     around: &[Assigned],

@@ -1,5 +1,9 @@
 //! Probes the network of the floating addresses: whether the neighbours answer, and whether another machine answers for
 //! an address that this node has.
+//!
+//! Each neighbour is asked once in a *round* of 500 ms. It is *silent* after 6 rounds without an answer (3 s), and
+//! *reached* after 4 rounds in a row with one (2 s). Each address that this node has is asked for every 2 s. A machine that
+//! answers is a *rival*, until it has not answered for 9 rounds.
 
 use std::{
     io,
@@ -62,8 +66,9 @@ struct NeighbourWatch {
     ip: IpAddr,
     /// The probe, and the place that it was opened for.
     probe: Option<(Probe, Place)>,
-    /// Rounds of one kind in a row.
+    /// Rounds in a row with an answer.
     answered: u32,
+    /// Rounds in a row without an answer.
     missed: u32,
 }
 
@@ -101,7 +106,8 @@ fn run(mut neighbours: Vec<NeighbourWatch>, targets: &watch::Receiver<Targets>, 
     let mut watches = Vec::<RivalWatch>::new();
     while !findings.is_closed() {
         thread::sleep(ROUND);
-        // An answer counts only if this node has the address afterwards. Otherwise it may be its successor's.
+        // Read the answers first, and the targets afterwards. An answer counts only if this node still has the address
+        // then. Otherwise it may come from the next leader, which is no rival.
         watches.iter_mut().for_each(RivalWatch::advance);
         let Targets { places, mut held, term, lease } = targets.borrow().clone();
         if lease.and_then(Lease::remaining).is_none() {

@@ -1,4 +1,8 @@
 //! When a holder renews its addresses, and when it announces them.
+//!
+//! A *holder* is the node that has the addresses. Their lifetime is a whole number of seconds, after which the kernel may
+//! need another 1.25 s to remove them. Both must fit into the lease, even after two more heartbeats. So with 3.5 s of lease
+//! left and a heartbeat of 100 ms, the lifetime is 2 s, and the addresses are renewed at least every 200 ms.
 
 use std::{net::IpAddr, time::Duration};
 
@@ -24,10 +28,10 @@ pub(super) struct RenewalSchedule {
     /// The usual lifetime. It fits into the lease even if a heartbeat is lost, so that it does not vary.
     seconds: u32,
     heartbeat: Duration,
-    /// The latest lease, and since when all were too short.
+    /// The latest lease that was too short for any lifetime, and since when every lease has been too short.
     short: Option<(Lease, Instant)>,
     announcements: Announcements,
-    /// The places that they are for.
+    /// The places that the announcements are for.
     announced: Vec<Place>,
 }
 
@@ -63,6 +67,7 @@ impl RenewalSchedule {
         let seconds = self.seconds.min(lifetime_within(left()));
         // The addresses are still there for this long.
         let lasts = addresses.lease().and_then(Lease::remaining).unwrap_or_default();
+        // A renewal is due if it would extend the lifetime by more than half of the time between two renewals.
         let is_due = Duration::from_secs(seconds.into()) > lasts + REMOVAL_LEAD_MAX + RENEW_EVERY * seconds / 2;
         if is_due || !addresses.has_all() {
             addresses.read()?;

@@ -1,4 +1,10 @@
 //! One floating address on this machine: what the kernel's list says of it, and what this process has done with it.
+//!
+//! A *copy* is the address on one interface. An IPv4 address may have two: one on `lo`, and one on the interface through
+//! which clients reach it.
+//!
+//! When the address loses its place, the node does not hand over at once, because the machine may be in the middle of a
+//! reconfiguration. It waits for a *patience* that depends on the cause, and not at all if the link has lost its carrier.
 
 use std::{
     io,
@@ -18,9 +24,9 @@ use super::{
 
 /// How long a holder waits for its subnet, as when a DHCP client removes an address and sets the next one.
 const SUBNET_PATIENCE: Duration = Duration::from_secs(3);
-/// How long it waits for an interface that is switched off, as for a new name, or that is new.
+/// How long a holder waits for an interface that is new, or that is switched off, as it is while it gets a new name.
 const LINK_PATIENCE: Duration = Duration::from_millis(500);
-/// How long it reports a copy from another tool before it hands over, so that its successor knows of the copy.
+/// How long a holder reports a copy from another tool before it hands over, so that its successor knows of the copy.
 const STRAY_PATIENCE: Duration = Duration::from_millis(1500);
 
 pub(super) struct Slot {
@@ -31,7 +37,7 @@ pub(super) struct Slot {
     copy_seconds: Option<u32>,
     /// The latest place that worked.
     last: Option<Place>,
-    /// Since when there is no such place.
+    /// Since when the address has had no place that works.
     lost_at: Option<Instant>,
     /// The copies that this process has added, and has not removed.
     added: Vec<Added>,
@@ -155,6 +161,7 @@ impl Slot {
         // On `lo`, the address can wait for its subnet without harm.
         let copies: Vec<_> =
             place.copies().filter(|copy| self.lost_at.is_none() || place.on_loopback == Some(*copy)).collect();
+        // The copy on `lo` must be added first: see `Place::copies`. So if it is missing, the other copy is removed too.
         let keeps_order = place.on_loopback.is_none_or(|first| self.is_present(first));
         self.remove_if(interfaces, |copy| copy.is_ahead || !keeps_order || !copies.contains(&copy.address))?;
 
@@ -191,7 +198,7 @@ impl Slot {
             self.added.push(Added { address, is_present: true, is_primary: false, is_ahead: false });
         }
 
-        // It fails if the addresses have just been flushed. The next renewal tries again.
+        // Ordering the routes fails if the addresses have just been flushed. The next renewal tries again.
         if let IpAddr::V4(ip) = self.ip()
             && place.on_loopback.is_some_and(|other| other != address)
             && let Err(error) = interfaces.demote_loopback_route(ip)

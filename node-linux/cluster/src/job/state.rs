@@ -1,6 +1,13 @@
 //! The state machine of a node's job. A failed run or check makes the node reluctant: it leads only if no other can.
 //!
 //! The caller passes the time in.
+//!
+//! A *run* is one execution of the program. On a node without a program, a leadership counts as a run. A *call* from the
+//! leader suspends the reluctance for a while, unless the node cannot have the floating addresses.
+//!
+//! After a failed run, the node is reluctant for ten times as long as the run took, but for 1 to 60 minutes. If it fails
+//! again within two hours, the time is at least the previous one, and at least twice that if the previous one had run out.
+//! So a program that always fails after 30 s makes its node reluctant for 5 minutes, then for 10, then for 20.
 
 use std::{collections::VecDeque, net::IpAddr, sync::Arc, time::Duration};
 
@@ -14,11 +21,11 @@ use super::{
 };
 use crate::duration::millis;
 
-/// How long a node is reluctant after a failure of its program. The time doubles when it fails again afterwards.
+/// Shortest and longest time for which a node is reluctant after a failure of its program.
 const RELUCTANCE_MIN: Duration = Duration::from_secs(60);
 const RELUCTANCE_MAX: Duration = Duration::from_secs(3600);
-/// The reluctance lasts at least this many times as long as the failed run. So a node of high priority whose program
-/// takes minutes to fail does not have it most of the time.
+/// The reluctance lasts at least this many times as long as the failed run. Otherwise a node of high priority whose program
+/// takes minutes to fail would lead most of the time.
 const RELUCTANCE_PER_RUN: u32 = 10;
 /// How many events a node keeps.
 const JOB_EVENTS_MAX: usize = 100;
@@ -72,8 +79,9 @@ struct ProgramRecord {
 struct CheckRecord {
     state: CheckState,
     detail: Option<String>,
-    /// Results of one kind in a row. Failures during the grace time do not count.
+    /// Passes in a row.
     passes: u16,
+    /// Failures in a row. Those during the grace time do not count.
     failures: u16,
     has_passed_in_run: bool,
     /// The present run began on an unhealthy node, which has not become healthy since.
@@ -275,6 +283,7 @@ impl State {
     }
 
     pub(super) fn count_check(&mut self, now: Instant, run: Option<u64>, result: Result<(), String>) {
+        // The run has changed since the check began, so its result is out of date.
         if run != self.current_run() {
             return;
         }

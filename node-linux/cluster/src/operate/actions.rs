@@ -13,10 +13,11 @@ use crate::{duration::micros, job::ProgramState};
 /// The field of an error response with the path of an unfinished action. A `POST` to it goes on waiting.
 pub const RESUME: &str = "resume";
 
-/// Longest wait of an operator for a node, of that node for another one, and of a leader for its successor. The last
-/// one allows for the default of `node.stop_timeout`.
+/// Longest wait of an operator for a node.
 pub const ACTION_TIMEOUT: Duration = Duration::from_secs(45);
+/// Longest wait of that node for the member to which it passes the request on.
 const RELAY_TIMEOUT: Duration = Duration::from_secs(40);
+/// Longest wait of a leader for its successor. It allows for the default of `node.stop_timeout`.
 pub(super) const HANDOVER_TIMEOUT: Duration = Duration::from_secs(35);
 /// Longest download of a recording from another member.
 const RECORDING_TIMEOUT: Duration = Duration::from_secs(15);

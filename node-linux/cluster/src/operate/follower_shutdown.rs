@@ -9,7 +9,8 @@ use tokio::time::{Instant, sleep};
 use super::{Cluster, MemberState};
 use crate::job::ProgramState;
 
-/// How long a running program is watched. When all nodes are stopped, the leader's signal may come last.
+/// How long a follower waits for the leader's running program to begin to stop. When all nodes are stopped together, the
+/// leader may get its signal last.
 const SIGNAL_SPREAD_MAX: Duration = Duration::from_secs(1);
 /// Time between two polls of the leader.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -37,7 +38,7 @@ impl Cluster {
                     Some(ProgramState::Starting | ProgramState::Running) => is_early,
                     _ => false,
                 },
-                // A program that stops may keep its machine busy.
+                // The leader may be too busy to answer while its program stops. So stay as long as its heartbeats arrive.
                 Err(_) => {
                     (has_seen_stop || is_early && self.monitor.program().is_some()) && self.hears(leader.id).await
                 }

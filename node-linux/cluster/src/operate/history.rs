@@ -2,6 +2,8 @@
 //!
 //! Only a leader knows why its leadership began and ended. It tells the others at once, because it may be gone when an
 //! operator asks.
+//!
+//! A *tenure* is the record of one leadership: its term, its leader, and how it began and ended.
 
 use std::time::Duration;
 

@@ -41,6 +41,7 @@ impl Records {
     /// Adds tenures, and returns whether any was new. A leader's own record wins over those of its followers,
     /// and over a copy without the code, which a node of release 0.1 has passed on.
     pub(super) fn merge(&mut self, tenures: impl IntoIterator<Item = TenureReport>) -> bool {
+        // Of two records of one term, the higher rank wins: the more complete record, and then the earlier beginning.
         let rank = |tenure: &TenureReport| {
             (
                 tenure.end.is_some(),
@@ -77,7 +78,8 @@ impl Records {
 }
 
 fn change(old: Option<&TenureReport>, new: &TenureReport) -> LeaderChange {
-    // The new leader's measurements say nothing about a leader that it has never heard.
+    // The new leader has measured the silence and the gap since the last leader that it heard. They count only if that was
+    // `old`.
     let takeover = new.takeover.filter(|takeover| takeover.previous_term == old.map(|old| old.term));
     let end = old.and_then(|old| old.end.as_ref());
     let from = old.map(|old| old.leader);

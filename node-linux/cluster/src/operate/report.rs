@@ -235,6 +235,7 @@ impl Cluster {
 
         let node = |id| nodes.iter().find(|node| node.id == id);
         // Followers believe in a leader for a while after it has stepped down.
+        // A *claim* is a term with its leader, as some member reports it.
         let claim =
             latest_claim(&nodes).filter(|(_, id)| node(*id).is_none_or(|node| node.state == MemberState::Leader));
         let silent = unanswering_leader(&nodes).filter(|(_, ago)| *ago >= self.silence_max());
@@ -293,7 +294,10 @@ impl Cluster {
         responses
     }
 
-    /// Allows for a leader with a slower heartbeat than this node's: up to half of an election timeout.
+    /// Returns the time without a heartbeat after which a leader that does not answer over HTTP counts as silent.
+    ///
+    /// That is at least three heartbeats. It also allows for a leader with a slower heartbeat than this node's: up to half
+    /// of an election timeout. With the default timing, it is 175 ms.
     pub(super) fn silence_max(&self) -> Duration {
         let node = &self.book.node;
         let slowest = (node.election_timeout_min / 2 + node.heartbeat).min(SILENCE_WAIT_MAX / 4);

@@ -114,6 +114,9 @@ impl Cluster {
 }
 
 /// Returns a key that is lower for a better successor; none for a member that is worse than this node.
+///
+/// Healthy members come first. Among those, the one whose program failed longest ago comes first, and `u64::MAX` stands for
+/// "never".
 fn rank(
     report: Option<&NodeReport>,
     own_check: Option<&CheckReport>,

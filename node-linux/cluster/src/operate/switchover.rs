@@ -84,6 +84,7 @@ impl Cluster {
         // The election knows nothing of addresses, and might choose a voter that lacks one.
         let must_choose = successors.clone().any(|member| report.lost_address(member).is_some());
         let fit = successors.filter(|member| must_choose && obstacle(member).is_none());
+        // Prefer a voter with floating addresses, then one that is not reluctant, then the highest priority.
         let chosen = fit.max_by_key(|member| (member.floating.is_some(), !member.reluctant, member.priority));
         let to = to.or(chosen.map(|member| member.id));
 
@@ -153,6 +154,7 @@ impl Cluster {
             from,
             to: leader,
             term,
+            // Round up, because the gap is reported as an upper bound.
             gap_ms: millis(at - gap_from) + 1,
             preferred: None,
             program,
@@ -166,7 +168,8 @@ impl Cluster {
     /// gets time to become ready.
     async fn begin_transfer(&self, to: Option<u16>, deadline: Instant) -> Result<Instant, Problem> {
         if let Some(to) = to.filter(|_| self.monitor.program().is_some()) {
-            // The operator vouches for this node. If it does not hear that, it may still be willing.
+            // The operator has chosen this successor, so its failures are forgotten. If the call does not reach it, the
+            // transfer is tried anyway, because it may not be reluctant.
             self.call(&self.member(to).await?, true).await;
         }
 
@@ -275,7 +278,7 @@ impl Cluster {
                 }
                 _ => return Err(conflict(format!("node {leader} was elected, but {}", why_not_working(report)))),
             }
-            // Waiting adds about 5 per cent to the measured gap.
+            // Poll after a twentieth of the time so far, so that polling adds at most about 5 per cent to the measured gap.
             sleep((start.elapsed() / 20).min(2 * RETRY_INTERVAL)).await;
         }
     }

@@ -1,4 +1,7 @@
 //! Filters of the log that were written for earlier releases.
+//!
+//! A filter names modules, and modules move. So for each directive with an old name, one with the new name is added:
+//! `symphony_core=debug` also gives `symphony_raft=debug`.
 
 use tracing_subscriber::filter::{Directive, Targets};
 

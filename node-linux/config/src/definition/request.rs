@@ -39,6 +39,8 @@ pub fn checked(kind: Kind, mut keys: Map<String, Value>, before: &Value, config:
     refuse_files_and_accounts(&keys)?;
     keep_secrets(&mut keys, before)?;
     let name = keys.get("name").and_then(Value::as_str).unwrap_or_default().to_owned();
+    // Wrap the keys into a whole configuration, so that the checks of a file apply. `depth` counts the segments of the path
+    // to the entry: 3 for `scraper.sites[0]`.
     let (document, depth) = match kind {
         Kind::Site => (json!({"scraper": {"sites": [keys]}}), 3),
         Kind::Feed => (json!({"feeds": [keys]}), 2),
@@ -60,7 +62,8 @@ pub fn checked(kind: Kind, mut keys: Map<String, Value>, before: &Value, config:
     Ok(all.next().unwrap_or_default())
 }
 
-/// These checks come first, because the errors of others quote the value.
+/// Refuses keys that end in `_file`, and a user or password in `start`. These checks come first, because the errors of the
+/// other checks quote the value.
 fn refuse_files_and_accounts(keys: &Map<String, Value>) -> Result<(), Mistake> {
     let headers = match keys.get("headers") {
         Some(Value::Object(headers)) => Some(headers),

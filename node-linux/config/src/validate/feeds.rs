@@ -89,7 +89,7 @@ fn check_link(check: &mut Check<'_>, feed: &FeedSettings, path: &Path) {
     }
 }
 
-/// The error does not contain the text.
+/// Checks the `url` of a feed. The error does not contain the URL, which may hold a secret.
 fn address(text: &str) -> Result<(), String> {
     text::url(text, &["http", "https"], &[])?;
     if Url::parse(text).is_ok_and(|url| !url.username().is_empty() || url.password().is_some()) {

@@ -59,7 +59,9 @@ fn floating(check: &mut Check<'_>, node: &Node, role: Option<Role>) {
         let is_free = fixed.iter().map(SocketAddr::ip).all(|fixed| fixed != address);
         check.require(is_free, &path.index(index), format!("{address} is the address of a member; choose a free one"));
     }
-    // The shortest lifetime must fit into the lease, even if a heartbeat is lost.
+    // The shortest lifetime of an address (1 s) and the kernel's delay in removing it must fit into the lease, even if a
+    // heartbeat is lost. The election timeout must be longer than that by the drift of two clocks, and is rounded up to
+    // tenths of a second. With a heartbeat of 50 ms, the lease is 2.35 s, and the timeout at least 2.4 s.
     let lease = (Duration::from_secs(1) + REMOVAL_DELAY_MAX).saturating_add(node.heartbeat.saturating_mul(2));
     let drift = u128::from(Node::CLOCK_DRIFT_MAX_PERCENT);
     let tenths = (lease.as_millis() * (100 + drift)).div_ceil(100 * (100 - drift));

@@ -21,6 +21,7 @@ impl PendingText {
 
     /// Appends bytes, which may be a part of `page`.
     pub(super) fn push(&mut self, page: &str, bytes: &[u8]) {
+        // If `bytes` is a slice of `page`, this is its position there. Otherwise it is not below the length of `page`.
         let offset = bytes.as_ptr().addr().wrapping_sub(page.as_ptr().addr());
         if self.is_empty() && offset < page.len() {
             self.start = offset;

@@ -1,4 +1,7 @@
 //! Finds the amounts in a line: each number with its sign and its role.
+//!
+//! A *sign* names a currency, as `€` and `CHF` do. The *role* says what an amount stands for, and comes from its style and
+//! from the words around it. In `Was €60, now €45`, the roles are `Former` and `Current`.
 
 use crate::{
     line::{EDGE, FIXED_SPACE, Line, is_edge, is_gap, is_letter},
@@ -158,6 +161,7 @@ impl Amount {
             return;
         }
 
+        // Digits compare like numbers if the length of the whole part is compared first.
         let size = |amount: &Self| {
             let decimal = Decimal::read(&amount.numeral.digits, false)?.scaled(amount.exponent);
             Some((decimal.whole.len(), decimal.whole, decimal.fraction))

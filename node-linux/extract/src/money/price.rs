@@ -2,6 +2,9 @@
 //!
 //! `1.234` and `1,234` are thousands, unless the currency has three decimal digits, or the language and the currency
 //! say otherwise. An amount that stays ambiguous is in doubt. A range gives its lower end.
+//!
+//! The price is the first amount with the likeliest role, in the order of `Role`. So in `Was €60, now €45` it is €45, and
+//! €60 is the old price. Another amount with the same role puts the price in doubt, as in `€45 €60`.
 
 use std::collections::HashSet;
 
@@ -164,6 +167,7 @@ fn is_decimal(separator: Separator, amount: &Amount, currency: Currency, locale:
 
     // Fuel has three decimal digits, and so may millions.
     let is_fine = amount.per_unit || amount.exponent > 0;
+    // Whether the separator is the decimal one of the currency, and of the page's language, if that is known.
     match (usual == Some(separator), language.map(|it| it == separator)) {
         (true, Some(true)) => (true, is_fine),
         (true, None) => (amount.exponent > 0, false),

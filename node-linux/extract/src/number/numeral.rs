@@ -1,4 +1,8 @@
 //! Finds the numbers in a line, and joins the parts that markup or spaces have set apart.
+//!
+//! Each number forms a `Pair` with the one before it, and the first rule that fits joins them: `at_separator`,
+//! `digit_by_digit`, `in_words`, `cents`, `thousands` or `footnote`. The comment of each rule shows the texts that it is
+//! for. So `49<sup>95</sup>` becomes 49.95, and `29,95<sup>1</sup>` loses its footnote mark.
 
 use super::decimal::{Decimal, ungroup};
 use crate::{

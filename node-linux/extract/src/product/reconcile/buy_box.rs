@@ -53,7 +53,7 @@ fn condition(entry: &Entry, Evidence { page, shown, .. }: &Evidence<'_>) -> Opti
     let place = shown.find(&price.money);
     let is_labelled_used = place.is_some_and(|it| it.is_used);
     let is_restricted = place.is_some_and(|it| it.is_restricted || page.is_labelled_for_members(it.amount));
-    // Who picks an amount with such a label wants that offer.
+    // A user who has pointed a selector at an amount with such a label wants that offer.
     if *source == Source::Selector && (is_labelled_used || is_restricted) {
         return None;
     }

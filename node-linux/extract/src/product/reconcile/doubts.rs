@@ -35,7 +35,7 @@ pub(super) fn about_price(
         }
         (Verdict::Confirmed, _) => likelier_amount(case),
         (Verdict::Unchallenged, _) => {
-            // The reader of the data has noted other sellers, and an expired offer.
+            // `chosen` may already have a doubt from the structured data: another seller's price, or an expired offer.
             let in_data = || chosen.dispute.clone().or_else(|| other_declared_price(chosen, open_graph?));
             other_shown_price(case).or_else(in_data)
         }

@@ -64,6 +64,8 @@ pub(crate) fn expand(entries: &mut Vec<Entry>, mut variants: Vec<Entry>) {
     let has_price = |it: &Entry| it.money().is_some_and(|money| is_same(money, &price.money));
     let has_sku = |it: &Entry| it.get("sku").is_some() && it.get("sku") == product.get("sku");
     let has_stock = |it: &Entry| it.is_sold_out() == product.is_sold_out();
+    // Prefer the variant with the product's SKU, then one with its stock. `max_by_key` takes the last of equals, so `rev`
+    // makes the first in the form win.
     let successors = variants.iter().enumerate().rev().filter(|(_, it)| has_price(it));
     let Some((at, _)) = successors.max_by_key(|(_, it)| (has_sku(it), has_stock(it))) else { return };
     let mut successor = variants.remove(at);

@@ -35,7 +35,8 @@ pub(crate) fn read(evidence: &Evidence<'_>, deadline: Deadline) -> Result<Vec<En
         let amounts = card(entry).unwrap_or(&page.amounts);
         entry.money().is_some_and(|money| amounts.iter().any(|it| has_ratio(money, &it.price.money, ratio)))
     };
-    // A list shows only some of its products before it is scrolled.
+    // A list shows only some of its products before it is scrolled. So those that it shows decide for the others: the data
+    // are in cents if more prices match the page as cents (4995 for €49.95) than as they are.
     let count = |ratio| entries.iter().filter(|it| is_shown(it, ratio)).count();
     let are_in_cents = count(CENTS_RATIO) > count(1.0);
     for entry in &mut entries {

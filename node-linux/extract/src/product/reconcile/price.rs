@@ -1,4 +1,8 @@
 //! Decides between the declared price and the amounts of the page. The first rule that applies wins.
+//!
+//! The *declared* price comes from the page's data: structured data, meta elements or scripts. An *amount* is one that a
+//! visitor sees, and `price_candidates` has scored it. The comment of each rule is an example, with the result after the
+//! last colon.
 
 use std::ops::RangeInclusive;
 

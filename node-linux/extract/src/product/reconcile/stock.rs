@@ -1,4 +1,8 @@
 //! Decides between the declared stock and the statements of the page. The first rule that applies wins.
+//!
+//! The *declared* stock comes from the page's data. A *statement* is a visible text such as "In stock", which
+//! `visible::page::stock` has scored. A *notice* is a message for when the product is back, as "Notify me" offers it. The
+//! comment of each rule is an example, with the result after the last colon.
 
 use symphony_model::stock::Stock;
 

@@ -112,6 +112,10 @@ impl<'a> Evidence<'a> {
     }
 
     /// Returns how well a description fits the page, unless it is that of another product.
+    ///
+    /// The rank is the similarity of its name to the page's `title`, from 0 to 1. It gains 1 if its URL is that of the
+    /// page, and 0.5 if it has the likeliest price of the page. `is_lone` says that all described products outside of lists
+    /// have the same name.
     fn rank(&self, product: &DeclaredProduct, title: &[&str], is_lone: bool) -> Option<f64> {
         let page = self.page;
         let best = self.shown.best();

@@ -24,6 +24,7 @@ pub(crate) fn from_offers(own: &[&DeclaredProduct], evidence: &Evidence<'_>) -> 
     let foreign: HashSet<_> = evidence.page.foreign_amounts().map(|it| &it.price.money.amount).collect();
     let is_foreign =
         |entry: &Entry| matches!(&entry.price, Some((it, Source::Microdata)) if foreign.contains(&it.money.amount));
+    // Of the offers for one variant, take one with the shown price, else one that is not a teaser's, else any.
     let pick = |sellers: &[&Entry]| {
         let among = |filter: &dyn Fn(&Entry) -> bool| cheapest(sellers.iter().copied().filter(|it| filter(it)));
         let mut entry = among(&is_shown).or_else(|| among(&|it| !is_foreign(it))).or_else(|| among(&|_| true))?.clone();
@@ -40,6 +41,7 @@ pub(crate) fn from_offers(own: &[&DeclaredProduct], evidence: &Evidence<'_>) -> 
     let mut entries = Vec::new();
     for sellers in group(&offers, |it| it.variant.clone()) {
         let Some(whole) = pick(&sellers) else { continue };
+        // Offers with the same identifier, but each with a detail such as a GTIN, are split into a variant for each detail.
         let details: HashSet<_> = sellers.iter().map(|it| it.detail.as_ref()).collect();
         if details.len() == 1 || details.contains(&None) {
             entries.push(whole);
@@ -57,6 +59,8 @@ pub(crate) fn from_offers(own: &[&DeclaredProduct], evidence: &Evidence<'_>) -> 
 
     let url = &evidence.page_urls.requested;
     let sku = evidence.page.sku.as_deref();
+    // The entry with the highest tuple comes first: an earlier member outweighs all later ones. `max_by_key` takes the last
+    // of equals, so `rev` makes the first on the page win.
     let selection = |entry: &Entry| {
         let is_here = entry.url.as_ref().is_some_and(|it| it.path() == url.path());
         let is_new = entry.terms < Terms::Used;
@@ -130,7 +134,10 @@ fn shared(entries: &[Entry], value: impl Fn(&Entry) -> Option<&str>) -> HashSet<
     entries.iter().filter_map(value).filter(|it| !seen.insert(*it)).map(str::to_owned).collect()
 }
 
-/// Returns the offer that counts among those of several sellers: the cheapest in the first currency that can be bought.
+/// Returns the offer that counts among those of several sellers.
+///
+/// It prefers offers with a price, then those in the currency of the first offer, then those that are not sold out. Of
+/// these, it takes the cheapest.
 pub(crate) fn cheapest<'a>(offers: impl Iterator<Item = &'a Entry>) -> Option<&'a Entry> {
     let currency = |it: &Entry| it.money().map(|money| money.currency);
     let mut offers = offers.peekable();

@@ -12,8 +12,11 @@ const REFERENCES_MAX: usize = 4;
 /// Deepest nesting of the result.
 const DEPTH_MAX: usize = 16;
 
-/// Returns `node` with the objects of `cache` in place of its references. Returns none if it is no object of such a
-/// cache, or if the values exceed `budget`, which is reduced by them.
+/// Returns `node` with the objects of `cache` in place of its references. Returns none if it is no object of such a cache,
+/// or if the result exceeds `budget`.
+///
+/// Each copied value reduces `budget` by its weight: 1 for a plain value, `WEIGHT_OF_OBJECT` for an object, and 1 more for
+/// every 64 bytes of a text or key.
 pub(crate) fn restore(node: &Value, cache: &Map<String, Value>, budget: &mut usize) -> Option<Value> {
     Restorer { cache, types: vec![node.get(TYPE)?], budget }.value(node, 0)
 }

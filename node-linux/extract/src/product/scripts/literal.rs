@@ -12,7 +12,7 @@ use crate::{
 /// Deepest nesting of values.
 const DEPTH_MAX: usize = 100;
 
-/// Most levels of strings that hold data which hold such strings.
+/// Most levels of JSON inside a string. At level 2, the JSON in a string has another string with JSON.
 const LEVELS_MAX: usize = 2;
 
 /// Longest string that is kept, in bytes. Longer ones are descriptions.
@@ -134,6 +134,7 @@ impl<'a> Parser<'a> {
             return Some(list.into());
         }
         if let Some(text) = self.string() {
+            // The string looks like JSON with "price" or "Price", so `scan_level` parses it afterwards.
             if text.contains("\":") && text.contains("rice") {
                 self.inner.push(text);
                 return Some(Value::Null);

@@ -221,6 +221,7 @@ impl<'a, 'b> Reader<'a, 'b> {
         let Ok(whole) = text.parse::<u32>() else { return read(&text) };
         let scaled = |digits| read(&(f64::from(whole) / 10_f64.powi(digits)).to_string());
         let mut price = scaled(outer.digits.unwrap_or(0))?;
+        // Nothing tells the unit, and a large whole number may be cents: 4995 may mean 49.95.
         if outer.digits.is_none() && whole >= 500 && !price.money.currency.has_whole_prices() {
             price.dispute = Some(Dispute { reason: Reason::Rival, other: scaled(2).map(|it| it.money) });
         }
@@ -238,6 +239,7 @@ pub(crate) fn variations(list: &Value, product: &Entry, base: &Url, locale: &Loc
 /// Returns whether an object has a member that may lead to a price.
 pub(crate) fn may_have_price(node: &Value) -> bool {
     let mut keys = node.as_object().into_iter().flat_map(|map| map.keys());
+    // These are parts of "price" and "retail", whether or not they begin with a capital.
     keys.any(|key| key.contains("ric") || key.contains("etail") || is_one_of(key, VARIANTS))
 }
 

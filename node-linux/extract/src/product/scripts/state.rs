@@ -93,7 +93,9 @@ struct Search<'a, 'b> {
 
 /// An object that describes the page's product.
 struct Match {
+    /// Whether its name is that of the page.
     is_named: bool,
+    /// Whether it has the URL of the page, or an identifier from that URL.
     is_here: bool,
     entries: Vec<Entry>,
 }
@@ -189,6 +191,7 @@ impl<'a, 'b> Search<'a, 'b> {
         if self.matches.iter().any(|it| it.is_named && it.is_here) {
             self.matches.retain(|it| it.is_here);
         }
+        // Prefer the page's name, then a stock for every variant, then prices without a doubt, then more variants.
         self.matches.sort_by_key(|it| {
             let is_sure = it.entries.iter().all(|entry| entry.price.as_ref().is_some_and(|it| it.0.is_sure()));
             let has_stock = it.entries.iter().all(|entry| entry.get("availability").is_some());

@@ -23,7 +23,8 @@ pub(crate) fn read(scripts: &[ElementRef<'_>], deadline: Deadline) -> Result<(Ve
     let mut is_whole = true;
     for text in scripts.iter().filter_map(|script| script.text().next()) {
         deadline.check()?;
-        // The repair may add a comma before any string.
+        // Estimate the number of values before parsing, in halves. A comma or a bracket stands for one value. So do the two
+        // quotes of a string, because the repair may add a comma before any string.
         let weight = |byte| match byte {
             b'{' => 2 * WEIGHT_OF_OBJECT,
             b',' | b'[' => 2,

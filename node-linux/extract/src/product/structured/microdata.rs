@@ -50,6 +50,7 @@ impl ItemReader<'_, '_> {
     fn visit(&mut self, root: ElementRef<'_>, item: &mut Map<String, Value>, depth: usize) -> Result<(), Unreadable> {
         let mut open: Vec<_> = vec![root];
         while let Some(element) = open.pop().filter(|_| self.budget > 0) {
+            // The caller has read the attributes of a nested item's own element.
             let is_read = element == root && depth > 0;
             let names = element
                 .attribute("itemprop")

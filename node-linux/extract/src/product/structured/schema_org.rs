@@ -102,6 +102,7 @@ impl StructuredData {
             }
         }
 
+        // `seen` holds the variants by now, so none of them becomes a product of its own.
         let mut budget = OFFERS_MAX;
         for found in graph.found.iter().filter(|found| seen.insert(found.node)) {
             let variants = members.remove(&std::ptr::from_ref(found.node)).unwrap_or_default();
@@ -309,6 +310,11 @@ impl<'a> Graph<'a, '_> {
     }
 
     /// Reads the price and the old price from an offer and its specifications.
+    ///
+    /// The best specification has the most ordinary terms, then the lowest least quantity, then is not net, and then has
+    /// the lowest `rank`: 0 for a sale price, 1 for one without a type, and 2 for a regular price. It replaces the offer's
+    /// own price if there is none. An ordinary one also does so if a specification calls the offer's price regular, net or
+    /// conditional.
     fn set_prices(&self, entry: &mut Entry, offer: &'a Value, currency: Option<&str>) {
         let mut own = ["price", "lowprice"].into_iter().find_map(|key| self.price(offer, key, currency));
         let mut specified = Vec::new();

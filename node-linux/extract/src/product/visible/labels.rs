@@ -305,6 +305,7 @@ fn is_badge(label: &str) -> bool {
     BADGE.find(label).is_some_and(|(_, rest)| rest.trim().len() <= 1)
 }
 
+/// Returns whether the text between a number and the words about it is short enough to be only a currency, or nothing.
 fn is_currency(gap: &str) -> bool {
     gap.trim().chars().count() <= CURRENCY_CHARS_MAX && !gap.contains(['+', '&', '('])
 }

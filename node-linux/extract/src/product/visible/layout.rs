@@ -4,6 +4,9 @@
 //! `h1` gains 0.5, and any element gains 0.15 if an amount follows within 10 pieces. In the navigation or the logo, the
 //! score is divided by 4. So an `h1` with a similarity of 0.6 above a price has 1.25, and wins over a breadcrumb that
 //! repeats the title exactly.
+//!
+//! A *teaser* is a small box that presents another product with its price. Teasers, the navigation and boxes such as
+//! "Related products" are *foreign*: they are not about the subject. `outline` defines parts and pieces.
 
 use std::collections::HashMap;
 
@@ -262,6 +265,7 @@ impl Layout {
         }
 
         let mut is_teaser = vec![false; contents.len()];
+        // The boxes are visited backwards, so inner ones come first. This is the latest teaser found; at first, no part.
         let mut next_teaser = usize::MAX;
         for (part, content) in boxes.into_iter().rev() {
             let (titled, pictured) = siblings.get(&kind(part)).copied().unwrap_or_default();

@@ -1,4 +1,7 @@
 //! The visible page: its heading, its amounts and the buttons that buy.
+//!
+//! `outline` defines *parts* and *pieces*, and `layout` the *heading* and what is *foreign*. A *deferral* is a button such
+//! as "Notify me" or "Coming soon", which puts the purchase off.
 
 mod buttons;
 mod buy_box;

@@ -81,7 +81,7 @@ pub(crate) struct Candidate<'a> {
     pub(crate) distance: usize,
     /// Whether words or names call it something else than the price for everybody.
     pub(crate) is_denied: bool,
-    /// Whether they call it something else than a price of the product, such as postage.
+    /// Whether words or names call it something else than a price of the product, such as postage.
     pub(crate) has_other_subject: bool,
     /// Whether words say that only some customers pay it.
     pub(crate) is_restricted: bool,
@@ -144,7 +144,8 @@ impl Candidate<'_> {
         self.is_clear() || self.is_at_button()
     }
 
-    /// Returns whether it stands alone right below the heading, near a buy button. Generated names call nothing a price.
+    /// Returns whether it stands alone right below the heading, near a buy button. This finds the price on pages whose
+    /// class names are generated, so that none calls it a price.
     pub(crate) fn follows_heading(&self) -> bool {
         self.is_plain() && self.distance <= BESIDE_PIECES_MAX / 2 && self.score.value >= SCORE_CLEAR
     }

@@ -111,6 +111,7 @@ impl<'a> Page<'a> {
         let tied = buttons.chain(prompts.take(PROMPTS_MAX)).filter_map(|button| Some((self.tie(button)?, button)));
         // An enabled "Select a size" often only opens the list of sizes, so it counts if there is no other button.
         let may_open_list = |button: &Part<'_>| asks_for_choice(outline, button) && works(outline, button);
+        // Among the other buttons, the closest tie wins, and then a button that is no link to another page.
         let best = tied.min_by_key(|(tie, button)| (may_open_list(button), *tie, self.layout.is_linked(button.index)));
         let button = best.map(|(_, button)| button).or_else(|| self.distant_refusal())?;
 

@@ -39,7 +39,7 @@ impl Page<'_> {
     /// Returns whether the page sells a used piece at this price. A copy of the price at the heading does not say so.
     pub(crate) fn sells_used_at(&self, money: &StatedPrice) -> bool {
         let has_price = |it: &&VisibleAmount| is_same(&it.price.money, money);
-        // A box with the title "Buy used" counts as foreign.
+        // Search all amounts, and not only the product's own, because a box with the title "Buy used" counts as foreign.
         let is_labelled =
             |it: &VisibleAmount| (it.piece.saturating_sub(BESIDE_PIECES_MAX)..=it.piece).any(|it| self.says_used(it));
         let is_used_elsewhere = || self.amounts.iter().filter(has_price).any(is_labelled);
@@ -79,7 +79,8 @@ impl Page<'_> {
             return false;
         }
 
-        // A zero without these signs is a placeholder.
+        // "Free" or a zero may be a placeholder. It counts only beside "-100%", or if it stands where the price belongs and
+        // a heading, a button or a link separates it from the amount.
         let is_reduced = (free.saturating_sub(BESIDE_PIECES_MAX)..free + BESIDE_PIECES_MAX)
             .any(|it| outline.text(&only(it)).replace(' ', "").trim_start_matches(['-', '−']) == "100%");
         let is_boundary = |it: &Part<'_>| it.is_heading() || it.tag() == "button" || self.layout.is_linked(it.index);

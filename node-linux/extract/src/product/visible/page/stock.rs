@@ -309,9 +309,9 @@ fn has_other_subject(text: &str, stock: Stock) -> bool {
     let clause = clauses.find(|it| Stock::from_statement(it).is_some()).unwrap_or(text);
     // "Out of stock for delivery" is about the product.
     let is_subject = |(before, _): (&str, &str)| Stock::from_statement(before).is_none() && !clause.contains(':');
-    // So is "Sold out. See similar items".
+    // "Sold out. See similar items" is about the product too, so only its first sentence counts.
     let sentence = text.split(". ").next().filter(|it| Stock::from_statement(it) == Some(stock)).unwrap_or(text);
-    // And "This video game is sold out", because a part of the page is not for sale.
+    // "Video not available" is about a part of the page. "This video game is sold out" is not, because only goods sell out.
     let fits_media = || !NONE_LEFT.occur_in(&fold(clause));
     let is_about = |subject: &Phrases| stock == Stock::OutOfStock && subject.find(clause).is_some_and(is_subject);
     (ELSEWHERE.occur_in(sentence) && !ONLINE.occur_in(text))

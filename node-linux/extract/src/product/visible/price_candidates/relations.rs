@@ -85,6 +85,7 @@ fn copy_conditions(page: &Page<'_>, candidates: &mut [Candidate<'_>]) {
 fn promote_price_of_box<'a>(page: &'a Page<'_>, candidates: &mut [Candidate<'a>]) {
     let is_in_box = |it: &Candidate<'_>| it.may_be_price() && page.is_in_separate_box(it.amount.piece);
     let clear = || candidates.iter().filter(|it| it.may_be_price() && it.is_clear());
+    // The price of the box is its first amount, with a preference for one that is called a price, and not a regular one.
     let first = candidates
         .iter()
         .enumerate()
