@@ -34,7 +34,7 @@ pub fn released_text_of(element: ElementRef<'_>) -> String {
 fn collect<'a>(element: ElementRef<'a>, is_absent: impl Fn(NodeRef<'a>) -> bool) -> String {
     let mut text = String::new();
     let mut next = element.first_child();
-    // White space that is not folded yet may need as much again.
+    // The text shrinks when its white space is folded, so up to four times the limit is collected.
     while let Some(node) = next.filter(|_| text.len() <= 4 * TEXT_MAX) {
         if is_block(node) || node.prev_sibling().is_some_and(is_block) {
             text.push(' ');

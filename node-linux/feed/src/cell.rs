@@ -105,7 +105,7 @@ impl Cell {
     pub(crate) fn from_text(text: &str) -> Self {
         let is_gap = |char: char| char.is_whitespace() || char.is_control() || matches!(char, '\u{feff}' | '\u{200b}');
         let text = text.trim_matches(is_gap);
-        // Both keep a spreadsheet from taking digits for a number.
+        // Exporters write `="0815"` or `'0815` to keep a spreadsheet from taking the digits for a number.
         let formula = text.strip_prefix("=\"").and_then(|text| text.strip_suffix('"'));
         let marked = text.strip_prefix('\'').filter(|text| text.starts_with(|char: char| char.is_ascii_digit()));
         let text = formula.or(marked).unwrap_or(text);
@@ -148,7 +148,9 @@ impl Cell {
     }
 }
 
-/// Rounds the digits of a number, because 1.005 is less than that as a float. Returns none if it has no further places.
+/// Rounds a number to `places` decimal places. Returns none if it has no more than that.
+///
+/// It works on the digits, because 1.005 as a float is slightly less than 1.005, and would be rounded down.
 fn round(number: &str, places: usize) -> Option<String> {
     let (whole, fraction) = number.split_once('.')?;
     let tenths: u64 = format!("{whole}{}", fraction.get(..=places)?).parse().ok()?;
@@ -190,6 +192,7 @@ impl Row {
             self.size = 0;
         }
 
+        // Only the length of a text counts towards the size of the row, so a copy frees its spare capacity.
         if cell.text.capacity() > cell.text.len() + 100 {
             cell.text = cell.text.as_str().to_owned();
         }

@@ -36,7 +36,8 @@ const INTERVAL_MAX: Duration = Duration::from_secs(3600);
 const PAUSE_FACTOR: u32 = 20;
 /// Time for which the queue must stay empty.
 const QUIET_TIME: Duration = Duration::from_secs(3);
-/// The same for a manager that stands by, and cannot see what the consumer holds. It outlasts the subscription of a frozen one.
+/// Further wait of a manager that stands by, because it cannot see which messages the consuming manager holds. The wait
+/// outlasts the subscription of a frozen manager.
 const STANDBY_QUIET_TIME: Duration = Duration::from_secs(45);
 /// Longest request to a scraper.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -139,7 +140,8 @@ impl Audit {
             dead.extend(Vec::into_iter(known_dead).map(|message: PublishedMessage| message.message_id));
             let mut lacking = self.lacking(messages, &mut dead).await?;
             state.effort += begun.elapsed();
-            // After the first loss, the queue is busy with what was published again.
+            // A lacking message may still be on its way, so it is looked up again once the queue has stayed empty. After
+            // the first loss, that wait is skipped, because the queue is busy with what was published again.
             if !lacking.is_empty() && *lost == 0 {
                 self.stays_quiet().await?;
                 lacking = self.lacking(lacking, &mut dead).await?;
@@ -167,7 +169,9 @@ impl Audit {
         Ok(messages)
     }
 
-    /// Items that the scraper does not have any more are not counted in `lost`, because nothing brings them back.
+    /// Asks the scraper to publish the `lacking` items again, and adds their number to `lost`.
+    ///
+    /// Items that the scraper does not have any more are not counted, because nothing brings them back.
     async fn ask_again(
         &self,
         url: &str,

@@ -25,9 +25,9 @@ pub(crate) struct Destinations {
     pub(crate) configured: Option<Arc<Mailer>>,
     /// Also trusts the public authorities, for the mail server of the Settings page.
     pub(crate) outside_tls: Tls,
-    /// Those of the state file; none until that is read.
+    /// The receivers in the state file; none until that is read.
     pub(crate) remembered: watch::Sender<Option<KnownReceivers>>,
-    /// None until the database has answered.
+    /// The receivers in the database; none until it has answered.
     pub(crate) stored: watch::Sender<Option<KnownReceivers>>,
 }
 

@@ -52,7 +52,7 @@ pub(crate) struct FaultSettings<'a> {
     pub(crate) health: &'a Health,
     /// The server of `[mail]`.
     pub(crate) mailer: Option<Mailer>,
-    /// A manager that is started with an open database needs none.
+    /// The path of the state file. A manager that is started with an open database needs no such file.
     pub(crate) state_file: Option<PathBuf>,
     pub(crate) sent_mails: watch::Sender<String>,
 }

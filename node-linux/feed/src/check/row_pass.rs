@@ -79,7 +79,8 @@ impl CheckedList {
                     doubts.iter().for_each(|doubt| remarks.count(line.row.number, *doubt));
                     let kind = if article.price().is_some() { LineKind::Priced } else { LineKind::Unpriced };
                     let fingerprint = article.fingerprint(export_times);
-                    // A sheet of bestsellers repeats goods with fewer columns.
+                    // A sheet of bestsellers repeats goods with fewer columns. So if all sheets are read, rows with one
+                    // key conflict only if their titles or prices differ.
                     let values =
                         if sheet.label.is_some() { article.offer_hash() } else { fingerprint.clone().finish("") };
                     keys.add(&article.id, position, kind, values);

@@ -42,7 +42,7 @@ pub(super) struct Sheet {
     pub(super) label: Option<String>,
     /// Its place among the sheets that are read.
     index: usize,
-    /// The rows of those before it.
+    /// The number of rows in the sheets that are read before it. Its own rows are counted on from there.
     pub(super) rows_before: u32,
     /// See [`ListReading::other_sheets`].
     left_out: Vec<String>,
@@ -105,7 +105,8 @@ impl Sheet {
         names.chain(self.layout.others.values().cloned()).collect()
     }
 
-    /// Refuses a sheet without rows that lacks a heading of the last list. The file has rather broken off, or is a message.
+    /// Refuses a sheet without rows that lacks a heading of the last list. Such a file is more likely cut off, or an
+    /// error message, than an empty list.
     pub(super) fn check_headings(&self, memory: &FeedMemory) -> Result<(), Refusal> {
         let memory = memory.for_sheet(self.view.sheet().unwrap_or_default());
         let mut expected = memory.reading().into_iter().flat_map(|last| &last.all_headings);

@@ -62,7 +62,8 @@ const HEADINGS: [(ColumnRole, &[&str]); 6] = [
     (ColumnRole::Url, &["url link producturl productlink deeplink produktlink lien enlace"]),
 ];
 
-/// The headings of prices, the best first. Any other heading with one of the first ranks before the last.
+/// The headings of prices have four ranks, the best first: these plain words, `USUAL_PRICES`, any other heading that
+/// contains a plain word, and `LIST_PRICES`.
 const PLAIN_PRICES: &str = "price preis prix precio";
 const USUAL_PRICES: &str = "\
     unitprice priceperunit priceeach netprice pricenet yourprice cost costprice unitcost purchaseprice tradeprice \
@@ -74,11 +75,11 @@ const USUAL_PRICES: &str = "\
     preciodecompra preciodeventa precioventa preciounidad coste costo pvd tarifa";
 const LIST_PRICES: &str = "listprice retailprice rrp msrp uvp listenpreis prixpublic prixconseille pvp";
 
-/// Words that keep such another heading from being a price.
+/// Words that keep a heading from the third rank, as "group" does in "Price group".
 const NOT_PRICE: &str = "list liste lista group gruppe groupe grupo date datum fecha unit einheit unite unidad code type \
                          change old alt alter ancien anterior previous total per pro par por";
 
-/// Most words of such another heading.
+/// Most words of a heading of the third rank.
 const PRICE_WORDS_MAX: usize = 6;
 
 /// Returns the column that the release takes for the price; none if it refuses the list.

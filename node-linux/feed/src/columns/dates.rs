@@ -49,7 +49,7 @@ enum Bound {
     End,
 }
 
-/// Whether the dates of a row include today. Of several columns, the greatest counts.
+/// Whether the dates of a row include today. If several columns disagree, the variant that is listed last here wins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Validity {
     Holds,
@@ -84,7 +84,8 @@ impl DateColumns {
                 continue;
             }
 
-            // A plain "Valid until" is about the sale if it follows its price, or is as rare.
+            // A plain "Valid until" is about the sale if its column follows the sale price or a date of the sale, or if
+            // it has no more filled cells than the sale price.
             let is_plain =
                 words.iter().all(|it| [START, END, LAST_FOR_END, PERIOD].iter().any(|list| matches_any(it, list)));
             let goes_with = |sale: usize| {

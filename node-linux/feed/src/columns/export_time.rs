@@ -88,6 +88,7 @@ impl ExportTimes {
                 && layout.others.contains_key(column)
                 && !dates::names_period(layout.headings.text(*column))
         });
+        // A time of day counts only directly right of a column with the day of export.
         let has_day = |column| self.columns.iter().any(|it| it.column + 1 == column && it.moment != Moment::Clock);
         self.columns.iter().filter(|it| it.moment != Moment::Clock || has_day(it.column)).map(|it| it.column).collect()
     }

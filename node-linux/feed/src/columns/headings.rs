@@ -1,4 +1,15 @@
 //! Finds the headings among the first rows of a sheet or a text.
+//!
+//! `find` takes the first of these ways that applies:
+//!
+//! 1. In JSON, the first row has the headings.
+//! 2. The setting `heading_rows` names their rows.
+//! 3. In a table without prices, they are the first row that is as wide as the table.
+//! 4. If `columns.price` is a letter, they are a row above the first amount in that column.
+//! 5. If single words and cells count as evidence, `heading_row` finds them by the shape of the table.
+//! 6. Otherwise, they are the row with the most known headings.
+//!
+//! The last three ways may join two rows: "Price" above "net" and "gross" gives "Price net" and "Price gross".
 
 use std::collections::BTreeMap;
 
@@ -71,7 +82,7 @@ pub(crate) struct Score {
 #[derive(Clone, Copy)]
 pub(crate) enum Evidence<'m> {
     KnownHeadings,
-    /// Also single words and the cells, as far as the feed's past allows.
+    /// Also single words of the headings, and the cells. The memory of the feed limits which roles they may give.
     WordsAndCells(&'m FeedMemory),
 }
 
@@ -291,10 +302,12 @@ fn by_words<'r>(rows: &'r [Row], settings: &FeedSettings, width: usize) -> (Scor
         Guess { row, score, is_complete, price }
     });
     let guesses: Vec<_> = guesses.collect();
+    // Of equal guesses, `max_by_key` returns the last. They are reversed, so that the topmost row wins.
     let Some(best) = guesses.iter().rev().max_by_key(|guess| (guess.score, guess.is_complete)) else {
         return (Score::default(), None);
     };
-    // A second table may have more known headings than the first.
+    // A second table may have more known headings than the first. So an earlier row wins if it is complete, has the same
+    // heading for the price, and amounts stand between it and the best row.
     let first = guesses.iter().find(|guess| {
         let mut between = rows.iter().filter(|other| (guess.row.number + 1..best.row.number).contains(&other.number));
         guess.is_complete && guess.price == best.price && between.any(has_amount)
@@ -352,7 +365,8 @@ fn with_neighbour(rows: &[Row], row: &Row) -> Vec<Row> {
     let upper = at(row.number.saturating_sub(1)).map(|upper| {
         let mut kept = upper.clone();
         let left = row.filled().next().map_or(0, |(column, _)| column);
-        // A title starts at the left, and a heading stands over words that need it.
+        // The row above may be a title, which starts at the left. So only its short texts further right are kept, and
+        // only above a heading that says too little alone, such as "net".
         for (column, cell) in kept.cells.iter_mut().enumerate() {
             let is_needed = column > left && row.cell(column).is_some_and(|lower| is_qualifier(&lower.text));
             if !is_needed || split_words(&cell.text).count() > 4 || amount_of(cell).is_some() {
@@ -433,6 +447,7 @@ fn join(upper: &Row, mut lower: Row) -> Row {
 fn with_guess(refusal: Refusal, rows: &[Row], score: Score) -> Refusal {
     let first = rows.iter().find(|row| row.filled().count() > 1).filter(|_| score.known == 0);
     let amounts = first.into_iter().flat_map(Row::filled).skip(1).filter(|(_, cell)| amount_of(cell).is_some());
+    // The first amount that is more than digits, such as `12.50`, is the likeliest price.
     match amounts.min_by_key(|(_, cell)| cell.text.bytes().all(|byte| byte.is_ascii_digit())) {
         Some((price, _)) => Refusal(format!(
             "{refusal}. A list without headings needs letters, such as `columns = {{ sku = \"A\", price = {:?} }}`",

@@ -189,6 +189,7 @@ fn name(free: &[Profile<'_>], has_known_label: bool) -> Option<usize> {
     let by_words = hints.into_iter().flat_map(|hint| texts().filter(move |it| it.hint == hint));
     let by_words = by_words.filter(|it| it.hint != Hint::Article || it.is_mostly_unique() || !has_known_label);
     let by_values = texts().filter(|it| it.hint == Hint::Unknown && it.has_evidence() && it.is_mostly_unique());
+    // The best column has no codes, then the most different cells, then mostly cells of several words.
     let by_values = by_values.min_by_key(|it| (it.has_codes(), Reverse(it.distinct()), !it.has_mostly_phrases()));
     let by_values = by_values.filter(|it| it.has_phrases() || !has_known_label);
     // A name may be repeated for each size.

@@ -9,6 +9,10 @@
 //!
 //! If many rows still share the key, columns of text left of the price are added to it. The feed keeps its key until
 //! the setting `key` or `columns` names another.
+//!
+//! The *faults* of a key are the rows of the sample in which it is empty or repeats an earlier row. If every key has
+//! some, the *usable* key with the fewest repetitions is taken. Among 100 rows, a usable key is empty in at most 10, and
+//! repeated in fewer than 50.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -155,7 +159,8 @@ impl Key {
     }
 
     fn from_setting(headings: &Headings, settings: &FeedSettings, memory: &FeedMemory, roles: &Roles) -> Self {
-        // Only the role of a GTIN changes the id.
+        // Of all roles, only that of the GTIN changes the id: a GTIN is hashed with 14 digits. So a column keeps or lacks
+        // this role as in the last list.
         let is_gtin = |column: usize| {
             let was_gtin = match memory {
                 FeedMemory::New => None,
@@ -277,6 +282,7 @@ impl Key {
                 faults => usable.extend(is_usable(faults).then_some((key, faults.repeated))),
             }
         }
+        // Repetitions are compared in steps of about 2 % of the rows. Within one step, the earlier key wins.
         usable.into_iter().min_by_key(|(_, repeated)| repeated / (1 + sample.rows / 50)).map(|(key, _)| key.clone())
     }
 
@@ -301,7 +307,8 @@ pub(crate) fn empty_cells(headings: &Headings, memory: &FeedMemory) -> EmptyKeyC
     let is_same = |last: &ListKey| {
         last.columns.iter().map(|it| headings.column(&it.heading)).eq(headings.key.iter().copied().map(Some))
     };
-    // A variant leaves out its article, but a row without a brand has none.
+    // If the key starts with an article, an empty cell means "as above", because the rows of variants leave the article
+    // out. If it starts with something else, such as a brand, an empty cell means that the row has none.
     let is_article = headings.candidates.labels().any(|it| it == *first) || headings.variants.contains(first);
     match memory {
         FeedMemory::Items => EmptyKeyCells::Empty,

@@ -65,7 +65,7 @@ pub(crate) struct Layout {
     pub(crate) prices: PriceColumn,
     /// The notations in the other columns, by the names of their fields.
     surveyed: BTreeMap<String, SurveyedColumn>,
-    /// Those of them that have numbers, after [`Layout::decide_numbers`].
+    /// The surveyed columns that have numbers. Empty until [`Layout::decide_numbers`] has run.
     pub(crate) numbers: NumberColumns,
     /// The columns that may name the currency of the price, but are not used for that.
     pub(crate) possible_currencies: Vec<usize>,
@@ -81,7 +81,7 @@ pub(crate) struct Layout {
     pub(crate) has_blocks: bool,
     /// Most cells that a row of a text file may have.
     pub(crate) width_max: usize,
-    /// The first row that an empty one sets apart from the last price.
+    /// The number of the first row that follows an empty row, below the last price.
     pub(crate) footer: Option<u32>,
     /// The number of lines below the headings.
     pub(crate) lines: usize,
@@ -298,6 +298,8 @@ impl Layout {
             .filter(|it| heading_sign.is_none_or(|sign| sign.only_currency().is_some() || sign.stands_for(*it)));
         let stated = terms.currency();
         let is_stated = stated.zip(currency).map(|(sign, set)| sign.stands_for(set));
+        // The setting `currency` is confirmed once a title or a note has stated the same currency. If a later list states
+        // another one, that overrules the setting.
         let was_confirmed = memory.reading().is_some_and(|last| last.confirmed_currency == settings.currency);
         self.confirmed_currency = settings.currency.clone().filter(|_| was_confirmed || is_stated == Some(true));
         let overruling = stated.filter(|_| was_confirmed && is_stated == Some(false));

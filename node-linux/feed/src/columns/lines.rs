@@ -1,6 +1,9 @@
 //! Brings the rows below the headings into one form: one product a line, with each cell below its heading.
 //!
 //! A row may hold several blocks side by side, belong to a second table, or leave out what the row above has said.
+//!
+//! A *block* is a group of columns whose headings repeat. Below `SKU;Price;SKU;Price`, the row `A1;5.00;A2;7.00` has two
+//! blocks, at the offsets 0 and 2, and gives two *lines*. In a list without such repetition, each row is one line.
 
 use std::{borrow::Cow, ops::ControlFlow};
 
@@ -76,9 +79,9 @@ enum Columns {
         /// The number of cells that a row of a text file has now.
         width: usize,
     },
-    /// Those of an unrelated table.
+    /// The columns of an unrelated table.
     Other(Section),
-    /// Those of the rows above.
+    /// The same columns as in the rows above. The row has only repeated a part of the headings.
     Unchanged,
 }
 
@@ -218,7 +221,7 @@ fn columns_of(row: &Row, headings: &Headings, starts_section: bool) -> Option<Co
     let is_part_of =
         |own: &Row| row.filled().all(|(column, cell)| own.cell(column).is_some_and(|it| it.text == cell.text));
     let price = headings.candidates.for_role(ColumnRole::Price).iter().find_map(|column| row.cell(*column));
-    // Most rows end here.
+    // For most rows, the function returns here: a price such as `12.50` is no heading.
     let has_cents = |cell: &Cell| cell.text.contains(['.', ',']) && !cell.text.contains(char::is_alphabetic);
     if row.is_record || row.filled().count() < 2 || price.is_some_and(has_cents) {
         return None;
@@ -240,7 +243,7 @@ fn columns_of(row: &Row, headings: &Headings, starts_section: bool) -> Option<Co
     let own_prices = headings.candidates.for_role(ColumnRole::Price);
     let has_own_price =
         row.filled().any(|(_, cell)| own_prices.iter().any(|column| headings.text(*column) == cell.text));
-    // Most rows without a price end here, before all their cells are looked up.
+    // For most rows without a price, the function returns here, before all their cells are looked up.
     let has_label_heading = || row.filled().take(2).any(|(_, cell)| role_of(&cell.text).is_some());
     if price.is_none() && !starts_section && !has_own_price && !has_label_heading() {
         return None;

@@ -104,11 +104,14 @@ impl Chooser<'_> {
 
         let currency = settings.currency.as_deref().and_then(|code| code.parse().ok());
         let is_foreign = |it: &PriceHeading| it.sign.zip(currency).is_some_and(|(sign, own)| !sign.stands_for(own));
+        // `false` sorts first: visible columns precede hidden ones, and then those in another currency than the setting
+        // come last.
         let rank = |it: &PriceCandidate| (self.is_hidden(it.column), is_foreign(&it.heading), it.heading.rank());
         filled.sort_by_key(rank);
 
         let is_likely = |it: &&PriceCandidate| !filled.iter().any(|other| self.disproves(other, it));
         let best = *filled.iter().find(is_likely).or(filled.first()).ok_or_else(Refusal::empty)?;
+        // Of several sale prices, prefer one with the same tax as the best column, and then one that is filled.
         let sale = all
             .iter()
             .filter(|it| self.is_sale_of(it, &best))
@@ -192,7 +195,8 @@ impl Chooser<'_> {
         sale.kind == PriceKind::Sale && usual.kind != PriceKind::Sale && fits && is_alike && !self.is_hidden(*column)
     }
 
-    /// Returns whether the amounts of a column are such a part of those of another in at least half of the rows.
+    /// Returns whether the amount in `column`, divided by that in `other`, is within `range` in at least half of the rows
+    /// that have both. Without such rows, returns true.
     fn has_ratios_in(&self, column: usize, other: usize, range: &RangeInclusive<f64>) -> bool {
         let ratios = self.sample.ratios(column, other);
         2 * ratios.iter().filter(|ratio| range.contains(ratio)).count() >= ratios.len()

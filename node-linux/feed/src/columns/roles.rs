@@ -44,7 +44,7 @@ struct VocabularyEntry {
     role: ColumnRole,
     group: usize,
     at: usize,
-    /// Whether it chooses the key of a feed that remembers none.
+    /// Whether it stands before the `|` of its group. Only such headings choose the key of a feed that remembers none.
     is_first_choice: bool,
 }
 
@@ -209,7 +209,8 @@ fn look_up(heading: &str) -> Option<(bool, VocabularyEntry)> {
         let (first, second) = heading.split_at(at);
         let first = look_up_whole(first)?;
         let second = look_up_whole(second)?;
-        // "Product description" is no name.
+        // "Product description" is no name in two languages. Its words are in neighbouring groups of the role, so such
+        // pairs do not count.
         (first.role == second.role && first.group.abs_diff(second.group) != 1).then_some((false, first.min(second)))
     })
 }

@@ -98,7 +98,7 @@ pub(crate) fn examine(
     }
 }
 
-/// Returns that of the `views` in which the headings are understood best.
+/// Returns the view in which the headings are understood best.
 pub(crate) fn choose(
     table: &mut Table,
     views: Vec<View>,
@@ -183,13 +183,15 @@ fn read(table: &mut Table, view: View, settings: &FeedSettings, evidence: Eviden
     });
     let (mut score, mut headings) = headings::find(&rows, settings, evidence);
     let is_unreadable = read.is_err();
-    // With good headings, the next reading meets the fault again. It may also come from the wrong separator.
+    // A reading error counts here only if no heading is known. With good headings, the next pass over the file meets the
+    // error again. And the error may only come from trying the wrong separator.
     if let Err(fault) = read
         && !score.is_plausible
         && score.known == 0
     {
         headings = Err(fault);
-        // A fault in the first row says more than the single cell that another separator finds there.
+        // An error in the first row says more than the single cell that another separator finds there. So this view gets
+        // the score of two known headings, which beats that cell.
         if rows.is_empty() {
             score = Score { known: 2, ..Score::default() };
         }

@@ -43,7 +43,8 @@ pub(crate) fn visit(mut text: impl Read, separator: u8, visit: Visitor<'_>) -> S
     let mut buffer = Vec::new();
     let mut start = 0;
     let mut reread = 0;
-    // How the text has ended. The rows before a fault are still of use.
+    // How the text has ended; none while more can be read. A reading error is held back until the rows before it have
+    // been visited.
     let mut end: Option<Result<(), Refusal>> = None;
     let mut row = Row::default();
     loop {

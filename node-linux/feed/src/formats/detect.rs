@@ -104,7 +104,7 @@ impl TextFormat {
         }
 
         let mut root = String::new();
-        // The head may end anywhere.
+        // Only the name of the root is needed. Errors are ignored, because the head may end in the middle of the XML.
         let _ = xml::read(head.as_bytes(), |token| {
             let Token::Open(name, _) = token else { return Ok(()) };
             root = name.to_ascii_lowercase();

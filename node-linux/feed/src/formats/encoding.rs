@@ -64,7 +64,8 @@ fn detect(source: &mut Source, setting: Option<Charset>) -> Result<Charset, Refu
     if str::from_utf8(&sample).is_ok() {
         return Ok(Charset::Web(UTF_8));
     }
-    // An editor that saves a file as UTF-8 leaves its declaration, so that counts only now.
+    // An editor that saves a file as UTF-8 leaves its old declaration of the encoding. So the declaration counts only if
+    // the bytes are not valid UTF-8.
     if let Some(encoding) = declared(&head) {
         return Ok(Charset::Web(encoding));
     }

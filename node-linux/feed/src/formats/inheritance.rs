@@ -60,7 +60,8 @@ pub(super) fn inherit<Column: PartialEq>(
     let inherited = |(column, cell): (Column, Cell)| match topic_of(&column) {
         // A variant with a price of its own does not have the sale price of its product.
         Topic::Price if has_own_price && !cell.text.is_empty() => None,
-        // A list has one column of flags and one of counts, and the product's may be chosen.
+        // The stock may be read from the column of the product. So that column gets the stock of the variant: a count
+        // replaces a count, and a flag such as "yes" a flag. If the variant has none of that kind, the cell is dropped.
         Topic::Stock | Topic::Quantity if !own_stock.is_empty() => {
             let alike = own_stock.iter().find(|own| has_digit(own) == has_digit(&cell))?;
             Some((column, Cell::clone(alike)))

@@ -37,6 +37,10 @@ impl StatedCurrency {
         self.path.split('/').zip(rows.split('/')).take_while(|(own, other)| own == other).count()
     }
 
+    /// Returns a key by which the currency that is nearest to the rows sorts first.
+    ///
+    /// The currency that shares the most enclosing objects with the rows wins, then the one that is nested least, and
+    /// then a code such as `SEK`.
     fn distance(&self, rows: &str) -> impl Ord + use<> {
         let depth = self.path.split('/').position(is_currency);
         // A symbol such as "kr", or a number, may stand beside the code.

@@ -33,6 +33,9 @@ impl EndFinder {
         let last_cell = row.cell(row.width.saturating_sub(1));
         let places = last_cell.and_then(|cell| decimal_places(&cell.text));
         if row.number == layout.last_row {
+            // A file that is cut within its last cell leaves fewer decimal places than any earlier item has, as `12.5` of
+            // `12.50`. `None` is less than any `Some`, so this comparison and that of the width are false without an
+            // earlier value.
             let lacks_places =
                 (last_cell.is_none() || places.is_some()) && Some(places.unwrap_or_default()) < self.places_min;
             // A file may end right after an article number.

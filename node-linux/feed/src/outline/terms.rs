@@ -59,6 +59,7 @@ impl Terms {
             return;
         }
         if self.notes.len() == NOTES_MAX {
+            // Removing from the middle keeps the first notes and the latest ones.
             self.notes.remove(NOTES_MAX / 2);
         }
         self.notes.push(sentence(row));
@@ -99,7 +100,8 @@ impl Terms {
             self.add_tax(tax_of_sentence(words), text);
         }
 
-        // "Prices per 15 May" names a day, and "Price list 2026/100" an issue.
+        // "Prices per 15 May" names a day, so a scale starts at 32 pieces. In "Price list 2026/100", the 100 is the
+        // number of an issue.
         let is_issue = words
             .windows(2)
             .any(|pair| matches!(pair, [number, slash] if slash == "/" && number.parse::<u32>().is_ok()));

@@ -128,7 +128,8 @@ impl Diff {
 
         let is_known = self.stored.entries.binary_search_by_key(&short_id(&id), |(id, _)| *id).is_ok();
         let sample = if is_known { &mut self.changed_sample } else { &mut self.new_sample };
-        // A cut and a new numbering both show at the end.
+        // A file that is cut off and a list whose articles are numbered anew both show in the last rows. So changed lines
+        // near the end are always in the sample.
         sample.add(place.is_near_end, || {
             let item = article.summary(&self.detail_fields);
             let row = SampledRow { sheet: place.sheet, row: row.number, item, has_shared_name: false };

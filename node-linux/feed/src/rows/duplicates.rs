@@ -64,7 +64,8 @@ impl Keys {
     pub(crate) fn compare(&mut self, mut visit: impl FnMut(LineKind, u32, u32)) {
         self.entries.sort_unstable();
         for same in self.entries.chunk_by_mut(|one, other| one.id == other.id).filter(|same| same.len() > 1) {
-            // A shop repeats an article without its price for each language or picture.
+            // A shop repeats an article without its price for each language or picture. `Priced` sorts before `Unpriced`,
+            // so if any of these lines has a price, only such lines can conflict.
             let best = same.iter().map(|entry| entry.kind).min().filter(|kind| *kind != LineKind::NoItem);
             let mut rivals = same.iter().filter(|entry| Some(entry.kind) == best);
             let Some(first) = rivals.next().copied() else { continue };

@@ -411,7 +411,7 @@ impl Layout {
     /// Passes the fields `availability` and `stock` of a row to `add`.
     fn read_stock<'r>(&self, row: &Row, mut add: impl FnMut(&'r str, Field<'r>)) -> Result<(), CellProblem> {
         let decimal = self.numbers.0.get(STOCK_FIELD).and_then(|column| column.decimal);
-        // The flag comes last, because it overrules the count.
+        // The availability, which may be a flag such as "no", is read last, because it overrules what the count says.
         for role in [ColumnRole::Stock, ColumnRole::Availability] {
             let Some((column, cell)) = self.cell_with_column(row, role) else { continue };
             if cell.lacks_result {

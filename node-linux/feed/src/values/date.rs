@@ -16,8 +16,9 @@ const TEXT_SIZE_MAX: usize = 120;
 /// The years of dates. Business software writes 9999 for "without end".
 const YEARS: RangeInclusive<i32> = 1900..=9999;
 
-/// The numbers that spreadsheets give the days from 2009 to 2050, and the Julian day of their number 0.
+/// The numbers that spreadsheets give the days from 2009 to 2050.
 const SERIALS: RangeInclusive<i32> = 40_000..=55_000;
+/// The Julian day of the day that spreadsheets count as 0.
 const SERIAL_EPOCH_JULIAN_DAY: i32 = 2_415_019;
 
 const DAY_MS: i64 = 24 * 3600 * 1000;
@@ -50,7 +51,10 @@ pub(crate) struct WrittenDate {
     pub(crate) month_first: Option<Date>,
 }
 
-/// The time at which a list is read. It records when an answer that it has given will change.
+/// The time at which a list is read, with which its dates are compared.
+///
+/// It records the earliest time at which such a comparison will have another result. If a sale starts tomorrow, that is
+/// the next midnight, and the same list must then be read again.
 #[derive(Debug)]
 pub(crate) struct Calendar {
     now_ms: i64,
@@ -82,7 +86,8 @@ impl Calendar {
         start_ms <= self.now_ms
     }
 
-    /// Returns the whole days from now to a day. Unlike the other answers, this one never has a list read again.
+    /// Returns the whole days from now to a day. Unlike `has_begun`, this records no time at which to read the list
+    /// again.
     pub(crate) fn days_until(&self, day: Date) -> i64 {
         (day.midnight().assume_utc().unix_timestamp() * 1000).saturating_sub(self.now_ms) / DAY_MS
     }

@@ -47,7 +47,7 @@ const ARTICLE: &str = "item* art arti* arty* prod product products producto* pro
     part parts model* modell* material* goods service servicio* servizio usluga leistung ware vare* vara tuote* tuotte* \
     towar* tovar* zbozi termek* urun* barang produk товар* продук* модел* издели* услуг* προιον* *商品* *产品*";
 
-/// These also make a number that of an article.
+/// Beside these words too, one of `NUMBER` means an article number, as in "Catalog no".
 const CATALOGUE: &str = "cat kat catalog* katalog* кат каталож* order bestell* objednaci stock mfr mfg herst*";
 
 const NAME: &str = "*name names title* titel titre titul* *bezeichnung* bez *naam nom nome nombre* libel* design \

@@ -48,7 +48,7 @@ pub(crate) struct Forwarder {
 impl Forwarder {
     /// Returns the routes `/app/…` for any method, `/`, and the paths of the leader's API.
     pub(crate) fn router(self, leader_paths: &[String]) -> Router {
-        // After a redirect to another host, clients leave the token out.
+        // The API is always proxied, because clients leave the token out after a redirect to another host.
         let api = leader_paths.iter().fold(Router::new(), |router, path| router.route(path, any(send_to_leader)));
         let api = api.with_state(Self { mode: config::RouteMode::Proxy, ..self.clone() });
         Router::new()
@@ -85,7 +85,7 @@ impl Forwarder {
     }
 }
 
-/// The page is needed most when there is no leader, or the known one is gone.
+/// Serves the Problems page from the leader, or from any web node if no leader is ready. The page is needed most then.
 async fn problems_page(State(forwarder): State<Forwarder>, request: Request) -> Result<Response, Problem> {
     let is_read = request.method() == Method::GET;
     if !is_read || forwarder.has_ready_leader().await {
@@ -95,7 +95,8 @@ async fn problems_page(State(forwarder): State<Forwarder>, request: Request) -> 
     live::page(State(forwarder.any_node), head.uri, head.headers).await
 }
 
-/// In a private cluster, the way to the Problems page leads through the login.
+/// Serves the login from any web node if no leader is ready, because a private cluster shows its Problems page only after
+/// a login.
 async fn login_page(State(forwarder): State<Forwarder>, request: Request) -> Result<Response, Problem> {
     if forwarder.has_ready_leader().await {
         return send_to_leader(State(forwarder), request).await;

@@ -31,7 +31,7 @@ const PAGES: [&str; 6] =
     ["/app/cluster", "/app/pipeline", "/app/style.css", "/app/live.js", "/app/icon.svg", "/app/manifest.json"];
 /// Any node serves this page while no leader is ready.
 pub(super) const PROBLEMS_PAGE: &str = "/app/problems";
-/// The same holds for the login, without which a private cluster shows no problems.
+/// Any node also serves the login while no leader is ready. Without it, a private cluster shows no problems.
 pub(super) const LOGIN_PAGE: &str = "/app/login";
 /// Every node that has started serves this to everybody, from its memory.
 const PROBE_PATH: &str = "/app/icon.svg";
@@ -154,7 +154,10 @@ pub(super) async fn page(
     Ok(answer.response)
 }
 
-/// Forwards the login page or its form to one node that runs. Each node that got a wrong password would count it.
+/// Forwards the login page or its form to one node that runs.
+///
+/// A probe finds that node first. If the form went to several nodes, as a request for a page does, each would count a
+/// wrong password.
 pub(super) async fn login(State(pages): State<LivePages>, request: Request) -> Result<Response, Problem> {
     let probed = pages.get(&Uri::from_static(PROBE_PATH), &HeaderMap::new()).await.ok_or_else(no_web_node)?;
     pages.proxy.forward(&probed.node, request).await.map_err(|_| no_web_node())

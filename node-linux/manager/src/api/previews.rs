@@ -153,6 +153,8 @@ async fn link(
     let path = upload_path("", &file_name(&link.url));
     let file = FileState { path, size: content.len() as u64, modified_at_ms: now_ms() };
     match upload(client, known_leader, &file, &sha256, content).await.map_err(|error| unavailable(error.to_string()))? {
+        // This file is not on the FTP server, so its entry in the ledger is marked as gone at once. A failure of that
+        // does not spoil the preview.
         UploadOutcome::Stored(token) => drop(database.mark_gone(&token, std::slice::from_ref(&file)).await),
         UploadOutcome::Refused(reason) => return Err(failed(&reason)),
     }

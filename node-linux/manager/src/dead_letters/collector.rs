@@ -45,6 +45,7 @@ impl Collector {
         let Some(server) = self.store.broker.server() else { return shutdown.cancelled().await };
         let mut has_failed = false;
         loop {
+            // Dropping the request at the end of this cycle tells its sender that the cycle is over.
             let _request = tokio::select! {
                 biased;
                 () = shutdown.cancelled() => return,

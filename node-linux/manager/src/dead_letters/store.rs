@@ -39,7 +39,7 @@ const REQUESTS_MAX: usize = 16;
 pub(crate) struct LetterStore {
     pub(super) broker: Arc<dyn Broker>,
     database: Store,
-    /// Asks the collector for a cycle. It drops the sender afterwards.
+    /// Asks the collector for a cycle. The collector drops the `oneshot::Sender` of a request when that cycle is over.
     requests: mpsc::Sender<oneshot::Sender<()>>,
 }
 
@@ -183,7 +183,8 @@ impl LetterStore {
         if self.broker.server().is_some() {
             return Ok(self.database.expire_letters(since_ms, before_ms, max).await?);
         }
-        // A broker from another crate may implement only `expire`.
+        // A broker from another crate may implement only `expire`. That is enough if `since_ms` is `i64::MIN`, which
+        // means no lower bound.
         Ok(match since_ms {
             _ if self.broker.depth().await?.dead == 0 => 0,
             i64::MIN => self.broker.expire(before_ms, max).await?,
@@ -201,6 +202,8 @@ impl LetterStore {
         let server = self.broker.server()?;
         let (request, done) = oneshot::channel();
         if self.requests.try_send(request).is_ok() {
+            // The collector sends nothing, and only drops the sender. After a timeout, the caller works with the letters
+            // that the database has so far.
             let _ = timeout(COLLECT_TIMEOUT, done).await;
         }
         Some(server)

@@ -1,7 +1,10 @@
 //! Brings notices about faults to the mail server and to each channel. They bypass the outbox, because the database may
 //! be the fault.
 //!
-//! A notice has left when one receiver has it. It then waits for the receivers that have failed, in its order.
+//! Each receiver has a *lane*: the notices that it still lacks, and its backoff. A notice counts as sent once one
+//! receiver has it, and is then added to the lanes of the others. So if the mail server is down and a channel works, the
+//! channel gets each notice at once, and the mails follow later, the oldest first. If no receiver takes a new notice, no
+//! lane keeps it, and the caller learns that it was not sent.
 
 use std::{collections::VecDeque, time::Duration};
 

@@ -1,4 +1,8 @@
 //! Keeps in the state file what a manager needs if the database is away, new or older after a restart.
+//!
+//! The file also shows whether the database has *gone back*, as after a restore from a backup. The *known change* is a
+//! recent change that the manager has seen in the database, and is renewed about once a minute. After a restart, the
+//! manager has the database look for that change. If it is missing, changes have been lost.
 
 use std::{path::PathBuf, time::Duration};
 

@@ -3,6 +3,9 @@
 //! Only the database decides which files may be deleted: the ledger says when the leader committed each file, and the
 //! database must still hold its content. Other people's files stay unless `retention.ftp_foreign` is set. Each run
 //! reads one page of the ledger, so its cost does not depend on the number of files.
+//!
+//! The *ledger* is the database's list of the files that were stored, each with its path, size and time. A *report* is a
+//! file that a scraper has uploaded. A *dead* file is one that a manager has given up.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -33,7 +36,8 @@ use super::{
 const EVERY: Duration = Duration::from_secs(10);
 /// Most ledger entries in one run.
 const PAGE: u32 = 200;
-/// Younger files may be missing in the listing because they were uploaded after it: a cycle takes up to half an hour.
+/// Age from which an entry of the ledger counts as gone if the listing lacks its file. A younger file may have been
+/// uploaded after the listing, because a cycle takes up to half an hour.
 const LISTED_WITHIN: Duration = Duration::from_secs(3600);
 /// Backoff after the server refused to delete a file.
 const REFUSED_WAIT_MIN: Duration = Duration::from_secs(60);
@@ -133,7 +137,8 @@ impl Cleanup {
             database.mark_gone(token, &gone).await?;
         }
 
-        // A dead file is the only copy of its content. Its entry stays while it is on the server.
+        // A dead file on the server is the only copy of its content, so its entry stays as long as the file does. An old
+        // entry without a file is removed, which is all that `retry_files` does to it.
         for dead in database.dead_files(DEAD_READ_MAX).await?.0 {
             let age = self.retention.at(dead.given_up_at_ms.min(dead.file.modified_at_ms), start_ms).dead;
             if !is_skipped(&dead) && is_older(dead.given_up_at_ms, clock, age) && find(&by_path, &dead.file).is_none() {
@@ -150,7 +155,8 @@ impl Cleanup {
         path: &str,
         Records { database, clock, start_ms }: &Records<'_>,
     ) -> Result<Option<(Uploader, StoredFile)>, DatabaseError> {
-        // A file may have waited on the server during the upgrade.
+        // The earlier of the two times tells which limits apply: a file may have waited on the server during the upgrade
+        // that started retention, and been stored only afterwards.
         let report_age = self.retention.at(file.modified_at_ms.min(*stored_at_ms), *start_ms).ftp;
         let is_due = |uploader| match uploader {
             Uploader::Scraper => report::has_name(path) && is_older(*stored_at_ms, clock, report_age),

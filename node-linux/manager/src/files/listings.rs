@@ -42,7 +42,8 @@ struct Listed {
     modified_at_ms: i64,
     /// When it was first listed as it is.
     since: Instant,
-    /// When the first of the versions was listed that have each changed before they could be fetched.
+    /// Since when the file keeps changing: the first listing in an unbroken series of versions that each changed before
+    /// they could be fetched.
     changing_since: Instant,
     /// It has stayed the same for long enough to be fetched.
     has_rested: bool,

@@ -25,7 +25,7 @@ pub(super) struct Scan {
     pub(super) files: Vec<RemoteFile>,
     /// Files with the name of an upload that is under way.
     pub(super) unfinished: Vec<RemoteFile>,
-    /// Reasons why something is not fetched, by absolute path. That of a folder ends with `/`.
+    /// Reasons why something is not fetched, by absolute path. The path of a folder ends with `/`.
     pub(super) skipped: BTreeMap<String, String>,
     /// Why `ftp.folder` itself cannot be listed, if it cannot.
     pub(super) failure: Option<String>,

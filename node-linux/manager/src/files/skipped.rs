@@ -54,6 +54,7 @@ impl Skipped {
             }
         }
         for path in shown.into_keys().filter(|path| !reasons.contains_key(*path) && !undecided.contains(path)) {
+            // This only removes the entry from the list of dead files.
             database.retry_files(token, Some(path)).await?;
         }
         Ok(())

@@ -25,14 +25,14 @@ pub(super) struct NumberSurvey {
     stock: NumberStatistics,
 }
 
-/// The separators that some columns show.
+/// The decimal separators that some columns show, by how far those columns can be trusted.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct SeparatorEvidence {
-    /// Those of quantities.
+    /// The separators of the prices, and of columns that hold quantities.
     certain: Separators,
-    /// Those of cells such as `28.11`, which may be a day. They can only contradict the others.
+    /// The separators of cells such as `28.11`, which may be a day. They can only contradict the certain ones.
     possible: Separators,
-    /// Those of columns with a cell such as `28.10`, which stay texts in exports. They contradict nothing.
+    /// The separators of columns with a cell such as `28.10`, which stay texts in exports. They contradict nothing.
     faint: Separators,
 }
 

@@ -135,7 +135,7 @@ impl Layout {
         }
 
         let counts = self.sample.counts(column);
-        // The sample has the row itself if it has a price.
+        // A row with a price is itself in the sample. `own` allows for it, so that the row is compared with the others.
         let price = self.price_cells(row).find_map(|(_, cell)| amount_of(cell));
         let own = usize::from(price.is_some());
         let is_prose = is_label || words > 2 || (words > 1 && !has_digit);

@@ -18,7 +18,8 @@ const LINES_MAX: usize = 10;
 
 /// Returns whether the last line of a row has an inch mark, and an earlier line has a price in the same column as it.
 pub(super) fn seem_joined(row: &[u8], last: &Split<'_>, separator: u8) -> bool {
-    // A lone mark also ends a cell whose last character is the separator. A ditto mark is closed by another.
+    // A cell that is only `"` may be a ditto mark. But a valid quoted cell that ends with the separator looks the same in
+    // its last line. So it counts only if the first line has such a mark too, which has opened the quotes.
     let first = row.split(|byte| b"\r\n".contains(byte)).next().unwrap_or_default();
     let are_ditto_marks = has_lone_mark(last) && has_lone_mark(&split_escaped(first, separator));
     if !are_ditto_marks && !last.cells.iter().any(|(_, text)| ends_with_inch_mark(text)) {

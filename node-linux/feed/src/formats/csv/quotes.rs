@@ -1,7 +1,13 @@
 //! Splits the start of a text into the cells of a row (RFC 4180), and finds stray quotation marks.
 //!
 //! A CSV parser forgives too much: a mark that is never closed joins rows, and gives one item the price of another.
-//! A row that is valid by the RFC is never split in another way.
+//! A row that is valid by the RFC, which includes its number of cells, is never split in another way.
+//!
+//! A row that spans several lines is *damaged*, and is cut to its first line, in three cases:
+//!
+//! - A mark is never closed, or text follows the closing mark of a cell that holds a separator or a line break.
+//! - The row has another number of cells than the row before, while its first and its last line each have that number.
+//! - A mark stands where the RFC allows none, and `joined_rows` finds prices in several of its lines.
 
 use std::borrow::Cow;
 
@@ -13,7 +19,7 @@ use crate::cell::COLUMNS_MAX;
 /// The cells of a row.
 #[derive(Default)]
 pub(crate) struct Split<'a> {
-    /// Those that are not empty, with their columns.
+    /// The cells that are not empty, with their columns.
     pub(crate) cells: Vec<(usize, Cow<'a, [u8]>)>,
     /// The number of all cells.
     pub(crate) width: usize,
@@ -75,7 +81,8 @@ fn split_with(text: &[u8], separator: u8, escape: Escape) -> Split<'_> {
         while let Some(after) = rest.strip_prefix(b" ").filter(|_| separator != b' ') {
             rest = after;
         }
-        // A mark that is not closed counts as text, and is the last that is examined.
+        // A mark that is not closed counts as text. The search for its end has examined all of the text, so later marks
+        // of the row count as text too, without another search.
         let is_open = row.examined_len == text.len();
         let opened = rest.strip_prefix(b"\"").filter(|_| !is_open);
         let cell;

@@ -23,7 +23,7 @@ const DEPTH_MAX: usize = 8;
 pub(super) enum Entry<'a> {
     /// The JSON of an element of an array.
     Element(&'a str),
-    /// A text or an integer outside all arrays.
+    /// A text, a number or a boolean outside all arrays.
     Value(&'a str),
 }
 

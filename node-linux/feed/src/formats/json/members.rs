@@ -120,7 +120,8 @@ fn money(json: &str) -> Option<Cell> {
         Some(sign) => Cell { text: amount, is_number: true, sign: Some(sign), ..Cell::default() },
         None => Cell::from_text(&format!("{amount} {currency}")),
     };
-    // As money, such a field would become the price of an item whose own one is missing.
+    // A column without a role keeps this as a text. If it were kept as money, it would become the price of an item that
+    // lacks its own.
     let exact = Some(Box::new(as_text(&value).into()));
     Some(Cell { exact, ..cell })
 }

@@ -31,7 +31,7 @@ pub(super) struct Survey<'a> {
     nested: BTreeMap<String, Nested>,
     /// The meaning of the first headings, which is slow to find.
     known: HashMap<String, Contents>,
-    /// Their topics.
+    /// The topics of the headings in `known`.
     topics: HashMap<String, Topic>,
 }
 

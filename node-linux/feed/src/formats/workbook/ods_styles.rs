@@ -72,7 +72,8 @@ impl Styles {
             }
             (Token::Open("text-properties", tag), Some((_, style)), _) => {
                 let is_raised = |place: &str| !place.starts_with(['0', '-']) && !place.starts_with("sub");
-                // LibreOffice may write only one of the two.
+                // LibreOffice may write only one of these two attributes. The text is struck out if at least one is
+                // there, and neither is `none`.
                 let lines = ["text-line-through-style", "text-line-through-type"].map(|name| tag.get(name));
                 style.text_style = match lines.iter().flatten().map(|line| line != "none").min() {
                     Some(true) => Some(TextStyle::Struck),

@@ -1,4 +1,8 @@
 //! Texts whose parts have different styles: a struck-out price beside the new one, or raised cents.
+//!
+//! A text and its styles are kept in one string. A *mark* is one of the control characters U+0001 to U+0004, and starts a
+//! part with the `TextStyle` of that number. So U+0003, `9.90`, U+0002, ` 7.90` is a struck-out 9.90 before a plain 7.90,
+//! and gives the cell `7.90`.
 
 use crate::{
     cell::Cell,

@@ -210,7 +210,8 @@ impl CellHeader {
 
 impl XlsSheet {
     fn read(mut records: Records<'_>, mut budget: MemoryBudget) -> Result<Self, Refusal> {
-        // A chart in the sheet has its own start and end.
+        // A chart in the sheet has its own `BOF` and `EOF`. `levels` counts their nesting, so that its records are
+        // skipped.
         let mut sheet = Self::default();
         let mut levels = 0_u32;
         loop {
@@ -224,7 +225,8 @@ impl XlsSheet {
             }
         }
 
-        // Of a cell that is written twice, the last value counts.
+        // Of a cell that is written twice, the last value counts. It is sorted first, because `dedup_by_key` keeps the
+        // first.
         sheet.cells.sort_unstable_by_key(|cell| (cell.header.position(), Reverse(cell.order)));
         sheet.cells.dedup_by_key(|cell| cell.header.position());
         sheet.spans.sort();
@@ -366,7 +368,8 @@ fn read_font(record: &[u8], fonts: &mut Vec<TextStyle>, budget: &mut MemoryBudge
         [_, _, _, _, _, _, _, _, 1, ..] => TextStyle::Raised,
         _ => TextStyle::Plain,
     };
-    // No font has the number 4.
+    // XLS skips the number 4 when it counts fonts. So the fifth font is added twice, and each index is the number of its
+    // font.
     for _ in 0..=usize::from(fonts.len() == 4) {
         budget.push(fonts, text_style)?;
     }

@@ -132,6 +132,7 @@ impl Catalogue {
             price.amount = plain_number(amount * factor);
         }
 
+        // The lowest rank wins: the best type of price, then the default currency, then the smallest order.
         let rank =
             |it: &CataloguePrice| (it.kind, it.currency != self.defaults.currency, it.lower_bound.unwrap_or(1.0));
         match &self.best {

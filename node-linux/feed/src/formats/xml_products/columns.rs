@@ -174,6 +174,7 @@ fn rename_for_yandex(heading: &mut String, has_name: bool) {
 fn columns(named: &[(usize, String)]) -> Vec<String> {
     let mut seen = BTreeSet::new();
     let mut all: Vec<_> = named.iter().map(|(_, heading)| heading).filter(|it| seen.insert(*it)).enumerate().collect();
+    // Prices are kept first, and then headings that are not nested. The second sort restores the original order.
     all.sort_by_cached_key(|(_, heading)| (!names::is_price(&names::plain(heading)), heading.contains('/')));
     // One column is left for the currency.
     all.truncate(COLUMNS_MAX - 1);

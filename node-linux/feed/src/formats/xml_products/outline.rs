@@ -1,4 +1,8 @@
 //! Collects the distinct paths of an XML document, such as `shop/offer/price`, and walks through their values.
+//!
+//! A path is known by its index in `Outline::paths`. A *variation* of a path has the same name and a *label*, and so gets
+//! a column of its own. `<price type="net">` has the label `net`, and the second plain `<price>` of a product has the
+//! label `2`.
 
 use std::{borrow::Cow, collections::BTreeMap, io::Read, iter::successors};
 
@@ -15,7 +19,8 @@ use crate::{
 /// Most different paths to the elements and attributes of a document.
 const XML_PATHS_MAX: usize = 5000;
 
-/// The paths from which further parameters, such as `<param name="Colour">`, are left out.
+/// Once a document has more paths than this, elements with a new label, such as `<param name="Colour">`, are left out.
+/// Prices are not.
 const PARAMETERS_MAX: usize = 1000;
 
 /// Most prices with one name in a product that get columns of their own.
@@ -48,8 +53,9 @@ pub(super) struct Path {
     is_prose: bool,
     /// The attributes that can give it a label.
     labels: &'static [&'static str],
-    /// The children by name; by label for the variations of this path.
+    /// The paths of the children, by name.
     by_name: BTreeMap<String, usize>,
+    /// The variations of this path, by label.
     by_label: BTreeMap<String, usize>,
     /// The serial number of the parent in which the path last occurred.
     last_parent: u64,
@@ -101,7 +107,8 @@ impl Outline {
                 }
                 Token::Close(_) if current.markup > 0 => current.markup -= 1,
                 Token::Open(name, tag) => {
-                    // Every open element may have text beside its children.
+                    // Every open element may hold text beside its children, so only the start of that text stays in
+                    // memory.
                     current.text.truncate(current.text.floor_char_boundary(4096));
                     current.text.shrink_to(4096);
                     let element = self.open(current, name, tag, level, &mut visit)?;

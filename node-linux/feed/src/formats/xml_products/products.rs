@@ -1,4 +1,16 @@
 //! Finds the elements of an XML document that are products.
+//!
+//! The *fields* of a path are the texts that belong to it. An *entry* is a path that is repeated in its parent, or has a
+//! name such as `product`. Unless the setting `sheet` names the element, the steps are:
+//!
+//! 1. The candidates are the paths with at least two fields, among them a key and a price. Parts of a product that are no
+//!    variants, such as its `<shipping>`, are dropped.
+//! 2. The most frequent candidate is the *main* one. Another stays if it is an entry, a variant or a sibling of the main
+//!    one, or has the same name.
+//! 3. A product without a price is added if it contains a candidate, because its variants inherit its values.
+//!
+//! Without a candidate, a path with the name of a product is taken, or else the most frequent path that is not within a
+//! repeated one.
 
 use super::{
     names,

@@ -148,7 +148,7 @@ impl Cells {
             return false;
         }
 
-        // One cell can cause any one of these.
+        // A single mistyped cell can cause any one of these three signs, so two are needed.
         let have_marks_changed = !earlier.is_empty();
         let signs = [have_marks_changed, self.shown.has(kept.other()), of_file == Some(kept.other())];
         signs.into_iter().filter(|is_there| *is_there).count() >= 2
