@@ -1,4 +1,7 @@
 //! The leader that the manager knows. It changes only to a higher term.
+//!
+//! Several sources *offer* a leader: its own announcement, the answers of web nodes, and the *fence*. The fence is the
+//! row of the database that names the term which may write.
 
 use std::{sync::Arc, time::Duration};
 

@@ -125,7 +125,7 @@ pub async fn run(
         leader_api,
         broker: broker.clone(),
         database: database.clone(),
-        // The watch of the faults has it.
+        // The mailer has gone to `Running::watching_faults` above, and the other tasks take it from there.
         mailer: None,
         bearer,
         tls,

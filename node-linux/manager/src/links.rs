@@ -130,8 +130,9 @@ impl Links {
             let file = FileState { path: state.path(), size: content.len() as u64, modified_at_ms };
 
             match upload(&self.client, &self.known_leader, &file, &sha256, content).await? {
-                // The ledger's entry of a file ends when a listing of the FTP server lacks the file. There may be no such
-                // server, so the entry is ended here.
+                // The ledger lists the stored files. An entry can expire only after it is marked as gone, which happens
+                // when a listing of the FTP server lacks the file. There may be no such server, so the entry is marked
+                // here.
                 UploadOutcome::Stored(token) => drop(self.database.mark_gone(&token, &[file]).await),
                 UploadOutcome::Refused(reason) => {
                     return Ok(LinkOutcome::Failed(format!("the leader refuses the file: {reason}").into()));

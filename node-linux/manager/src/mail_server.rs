@@ -11,7 +11,8 @@ use tokio_util::sync::CancellationToken;
 use super::mails::Mails;
 use crate::{destinations::Destinations, known_leader::KnownLeader};
 
-/// Keeps [`Mails`] running with the server that counts. Without any, mails stay in the outbox.
+/// Keeps [`Mails`] running with the server of the Settings page, or else that of `[mail]`. Without either, mails stay in
+/// the outbox.
 pub(crate) struct MailServers {
     pub(crate) destinations: Destinations,
     pub(crate) database: Store,
@@ -49,7 +50,10 @@ impl MailServers {
         }
     }
 
-    /// Returns the stored server, or that there is none, as soon as that differs from what is `known`.
+    /// Waits until the mail server of the Settings page differs from `known`, and returns it; none if the page names
+    /// none.
+    ///
+    /// With `known` as `None`, the first answer of the database ends the wait. With `Some(None)`, only a server does.
     async fn other_than(&self, known: Option<&Option<MailServer>>) -> Option<MailServer> {
         let mut stored = self.destinations.stored.subscribe();
         let other = stored

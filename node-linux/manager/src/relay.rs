@@ -43,7 +43,8 @@ impl Relay {
             Err(error) => error,
         };
         match &error {
-            // A web node that is starting lacks the route, too.
+            // A leader of an earlier release lacks the route. So does a web node that is starting, but that one does not
+            // lead.
             ClientError::Refused { status: 404 | 405, .. } if self.still_leads(&leader).await => {
                 return Err(AskError::Nobody("the leader is of an earlier release".to_owned()));
             }

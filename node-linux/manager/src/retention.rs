@@ -17,8 +17,9 @@ use super::dead_letters::LetterStore;
 
 /// Time between checks.
 const CHECK_EVERY: Duration = Duration::from_secs(60);
-/// Time between checks of the ledger, and the entries that one check ends.
+/// Time between checks of the ledger, which lists the stored files.
 const LEDGER_EVERY: Duration = Duration::from_secs(10);
+/// Most entries that one check marks as gone.
 const LEDGER_PAGE: u32 = 1000;
 /// Most dead letters that are kept, unless they are kept for ever. Each has up to 256 KiB, and usually far less.
 const LETTERS_MAX: u64 = 10_000;

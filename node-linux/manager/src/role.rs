@@ -60,7 +60,7 @@ pub struct ManagerRole {
     pub config: Config,
     /// Whether it fetches files from the server of `[ftp]`.
     pub fetches_files: bool,
-    /// Fetch the lists of feeds with a `url`, and previews. Without them, that is left to other managers.
+    /// The functions that fetch previews, and the lists of feeds with a `url`. Without them, other managers do that work.
     pub fetchers: Option<Fetchers>,
     /// Returns the routes that it passes on to the leader.
     pub leader_api: fn() -> LeaderApi,
@@ -346,7 +346,8 @@ impl Startup {
         if config.ftp == Ftp::default() {
             unwatched.push(Subject::Files);
         }
-        // A single process is often offline with its machine, and the problem of the unsent mails says it all.
+        // A single process with an embedded queue is often offline with its machine. The unsent mails are then shown as a
+        // problem, so the mail server needs no fault of its own.
         if broker.server().is_none() {
             unwatched.push(Subject::Mails);
         }

@@ -18,7 +18,7 @@ use crate::known_leader::KnownLeader;
 
 /// Time between checks of an empty outbox.
 const EVERY: Duration = Duration::from_secs(1);
-/// Requests at the same time. One receiver has only a few of them, so those that hang delay no other.
+/// Most requests at the same time. One receiver gets only a few of them, so a receiver that hangs delays no other.
 const AT_ONCE: u32 = 128;
 /// Duration of a claim: longer than a request and storing its outcome.
 const CLAIM_FOR: Duration = webhook::TIMEOUT.saturating_mul(3);
@@ -87,7 +87,8 @@ impl Webhooks {
             }
             Err(error @ WebhookError::Refused { .. }) => (MailOutcome::Dead { error: error.to_string() }, None),
         };
-        // The pause holds for all rows of the receiver, and for all managers.
+        // The pause is the longer of two: the one that the receiver asks for, and its service's least time between
+        // messages. It holds for all rows of the receiver, and for all managers.
         if let Some(pause) = wait.max(target.destination().map(|it| services::pause(it.service))) {
             store_outcome(*id, || self.database.pause_receiver(*id, pause)).await;
         }

@@ -1,4 +1,4 @@
-//! Tells an outage from a fault of one message.
+//! Tells why a message was not stored: because nothing can be stored now, or because of that message.
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 pub(crate) struct WriteCheck {
     pub(crate) client: WebClient,
     pub(crate) known_leader: KnownLeader,
-    /// Without one, the word of the leader counts.
+    /// Without a database, only the leader's readiness is checked.
     pub(crate) database: Option<Store>,
 }
 
@@ -51,6 +51,7 @@ impl WriteCheck {
     /// its database. Call this only while the leader is ready: each commit that stalls occupies a connection.
     pub(crate) async fn commits(&self) -> bool {
         let Some(database) = &self.database else { return true };
+        // Keeping no letters is an empty transaction. A refusal by the fence also shows that the database works.
         matches!(timeout(WRITE_TIMEOUT, database.keep_letters(&[])).await, Ok(Ok(()) | Err(DatabaseError::Fenced(_))))
     }
 }

@@ -18,7 +18,7 @@ pub fn needed_items(rule: &Rule, changes: &[Change]) -> Vec<String> {
     ids
 }
 
-/// Returns the alerts about the latest `changes`, which come the oldest first. `items` are as they are now.
+/// Returns the alerts about the latest `changes`, which are sorted the oldest first. `items` have their present values.
 pub fn alerts(rule: &Rule, changes: &[Change], items: &HashMap<String, Item>) -> Vec<Alert> {
     let is_chosen = |change: &Change| {
         let item = items.get(&change.item_id).map(|item| after(change, item, changes));

@@ -1,7 +1,7 @@
 //! Keeps the words and addresses of shops from acting as markup in a chat program.
 //!
-//! No escape works in all dialects, and a webhook does not tell its own. So the few signs that begin markup are replaced by
-//! signs that look alike.
+//! No escape works in all dialects of markup, and a webhook does not tell which dialect it reads. So the few signs that
+//! begin markup are replaced by signs that look alike: `<@all>` becomes `‹＠all›`.
 
 use symphony_protocols::direction::is_mark;
 use url::{Position, Url};
@@ -36,7 +36,9 @@ pub(crate) fn text(line: &str) -> String {
     chars.iter().enumerate().map(twin).collect()
 }
 
-/// Returns an address of the web without an account, and with the signs of markup encoded; none for any other.
+/// Returns an `http` or `https` URL without its user and password, and with the signs of markup percent-encoded.
+///
+/// Returns none for another scheme, for a domain with unusual characters, and for a URL that is too long.
 pub(crate) fn url(address: &str) -> Option<Url> {
     let url = Url::parse(address).ok().filter(|url| matches!(url.scheme(), "http" | "https"))?;
     url.domain()

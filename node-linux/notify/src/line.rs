@@ -5,6 +5,9 @@
 //! - `offers`: the words for a price, the stock and the offers of rivals.
 //! - `doubts`: the warnings of the code that reads pages and price lists.
 //! - `ranking`: the order of the lines in a mail.
+//!
+//! An *offer* is an item that a shop sells, with a price or a stock. A *record* is any other item, such as a sensor's
+//! reading.
 
 mod doubts;
 pub(crate) mod offers;

@@ -79,7 +79,8 @@ impl Receiver<'_> {
 
     pub(crate) async fn read(self, mut response: Response) -> Result<Value, WebhookError> {
         let mut body = Vec::new();
-        // The status decides. A body that never ends must not cause a second message.
+        // The timeout is ignored, because the status has arrived already. Otherwise a body that never ends would count as
+        // a failure, and the retry would send the message twice.
         let _ = timeout(TIMEOUT / 5, async {
             while let Some(chunk) = response.chunk().await.ok().flatten().filter(|_| body.len() < RESPONSE_SIZE_MAX) {
                 body.extend(chunk);

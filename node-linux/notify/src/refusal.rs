@@ -17,7 +17,7 @@ const WAIT_MAX: Duration = Duration::from_secs(24 * 3600);
 /// Shortest secret that is hidden. Shorter ones are ordinary words.
 const SECRET_LEN_MIN: usize = 4;
 
-/// Where the services have their reasons, the most telling first.
+/// JSON pointers to the reason in the responses of the services, the most telling first.
 const REASONS: [&str; 7] =
     ["/errorDescription", "/description", "/error/message", "/errors/0", "/error", "/message", "/detail"];
 
@@ -28,6 +28,7 @@ pub(crate) fn reason(body: &str, secrets: &[String]) -> Option<String> {
         Err(_) => Some(body.trim()).filter(|text| !text.starts_with(['<', '{']))?.to_owned(),
     };
     let mut secrets: Vec<_> = secrets.iter().flat_map(|secret| [encoded(secret), secret.clone()]).collect();
+    // The longest first: replacing a secret that is a part of another would leave the rest of that other one visible.
     secrets.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
     for secret in secrets.iter().filter(|secret| secret.len() >= SECRET_LEN_MIN) {
         text = text.replace(secret, PLACEHOLDER);
@@ -38,7 +39,7 @@ pub(crate) fn reason(body: &str, secrets: &[String]) -> Option<String> {
 /// Returns the pause of `Retry-After` (RFC 9110, 10.2.3), or the one in the body of Discord, Telegram or Matrix.
 pub(crate) fn wait(headers: &HeaderMap, body: &str) -> Option<Duration> {
     let header = headers.get(RETRY_AFTER).and_then(|value| value.to_str().ok()).map(str::trim);
-    // The clocks of the server and of this machine may differ.
+    // `Retry-After` may be a date. It is compared with the server's own `Date`, because this machine's clock may differ.
     let sent_at = headers.get(DATE).and_then(|date| httpdate::parse_http_date(date.to_str().ok()?).ok());
     let sent_at = sent_at.unwrap_or_else(SystemTime::now);
     let until = |date| httpdate::parse_http_date(date).ok()?.duration_since(sent_at).ok();

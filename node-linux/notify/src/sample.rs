@@ -21,7 +21,7 @@ use crate::{Notices, webhook::WebhookClient};
 /// `mail` is the mail server, or why there is none.
 ///
 /// # Errors
-/// The reasons of all that have failed, and where it did go.
+/// A text with the error of each channel that has failed, and with the channels that have got the sample.
 pub async fn send(
     mail: Result<MailSettings, &'static str>,
     tls: &Tls,

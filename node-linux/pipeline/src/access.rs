@@ -1,7 +1,8 @@
 //! Decides who gets in. Web nodes and managers put all their routes behind this gate.
 //!
-//! The routes know two proofs: `api.token`, and the cookie of a session. The gate exchanges the token of a program for
-//! the first. It drops a cookie whose login has ended. With `api.private`, it also refuses requests without a proof.
+//! The routes accept two *proofs*: `api.token`, and the cookie of a session. A program may have a token of its own, which
+//! can be revoked. The gate checks that token in the database, and replaces it by `api.token` in the request. It drops a
+//! cookie whose login has ended. With `api.private`, it also refuses requests without a proof.
 //!
 //! - `password`, `session`: the login.
 //! - `disclosure`: what an answer may show without a proof.
@@ -67,7 +68,8 @@ const OUTAGE_PATHS: [&str; 6] =
 /// Longest wait of these pages for the database to confirm a login.
 const OUTAGE_WAIT: Duration = Duration::from_secs(2);
 
-/// With these, the token of a program could outlast its own revocation.
+/// The routes that need `api.token` itself. There, a program could get a new token or set the password, and so keep its
+/// access after its own token is revoked.
 const OWNER_PATHS: [&str; 2] = ["/v1/tokens", "/v1/password"];
 
 #[derive(Clone)]
@@ -152,7 +154,8 @@ impl Gate {
             if tells_of_outage {
                 self.check_login_or_signature(headers).await;
             } else if is_open {
-                // The login page and the style sheet must work without the database. The cookie is dropped then.
+                // The login page and the style sheet must work without the database, so a failure is ignored.
+                // `check_login` has removed the cookie by then, and the request goes on without it.
                 let _ = timeout(OUTAGE_WAIT, self.check_login(headers)).await;
             } else if let Err(error) = self.check_login(headers).await
                 // On a public server, the request goes on without its cookie: everybody may read.

@@ -56,12 +56,14 @@ pub const CLAIMS_PATH: &str = "/v1/fault-mails";
 
 /// The dependency of a web node or manager that is down while the database cannot be used.
 pub const DATABASE: &str = "database";
-/// The side task of a leader that is down while any message would fail. Managers then blame no message.
+/// A side task in the leader's health report. It is down while any message would fail. Managers then blame no message.
 pub const STORAGE: &str = "database_storage";
-/// The side task of a leader that is down after a failed write, until such a write succeeds. Managers report it, but excuse
-/// no failure with it: a bad message would otherwise block the writes that end it.
+/// A side task in the leader's health report. It is down after a failed write, until a write of that kind succeeds.
+///
+/// Managers report it, but may still blame a message. Otherwise a bad message would be retried for ever, and block the
+/// writes that would bring this task up again.
 pub const STORAGE_RECOVERY: &str = "database_storage_recovery";
-/// The side task of a web node that is down while it and its leader use different databases.
+/// A side task in a web node's health report. It is down while the node and its leader use different databases.
 pub const SHARED_DATABASE: &str = "shared_database";
 
 /// Longest time between two observations.

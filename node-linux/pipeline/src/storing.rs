@@ -26,7 +26,8 @@ pub enum LeaderAnswer {
 /// Judges the stages `leader` and `database` for one manager.
 #[derive(Debug, Default)]
 pub struct StoreCheck {
-    /// Whether the latest leader has told of a failure that the manager cannot see by itself.
+    /// Whether a leader has reported failing writes, which the manager cannot see by reading the database. While no
+    /// leader answers, the stage `database` is then unknown instead of working.
     awaits_leader: AtomicBool,
 }
 

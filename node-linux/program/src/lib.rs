@@ -44,6 +44,7 @@ const RUNTIME_END_MAX: Duration = Duration::from_secs(5);
 /// `--version` prints `version`.
 #[must_use]
 pub fn main(version: &'static str) -> ExitCode {
+    // `symphony exec` starts this program again as the guard of its job. Such a process has a command line of its own.
     if let Some(code) = symphony_cluster::exec::guard::main() {
         return code;
     }

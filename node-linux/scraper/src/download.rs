@@ -55,7 +55,8 @@ const RETRIES: u32 = 1;
 /// Fetches and reads the pages of one list.
 struct Pages {
     fetcher: Fetcher,
-    /// Whether the list begins with https. A link or a redirect often repeats the key in its query.
+    /// Whether the list begins with https. All further requests must then be encrypted too, because a link or a redirect
+    /// often repeats the secret key in its query.
     needs_tls: bool,
     requested: HashSet<Url>,
     seen: SeenRows,
@@ -142,7 +143,8 @@ impl Pages {
         let fetched = self.fetch(url, &LinkValidators::default()).await?;
         let fetched = fetched.ok_or_else(|| "the answer is empty".to_owned())?;
         let Response { page, continuation, .. } = self.read(fetched, Some(list.format())).await?;
-        // Some APIs send a member such as `"errorCode": "none"` with every page.
+        // Some APIs send a member such as `"errorCode": "none"` with every page. So an error counts only if the page has
+        // no rows, or if the page before had no error.
         if continuation.paging.has_error() && (page.structure.rows.is_empty() || !earlier.has_error()) {
             return Err("it has an error in place of rows".to_owned().into());
         } else if !list.is_continued_by(&page) {
@@ -236,8 +238,11 @@ fn missing_rows(name: &str, RowCount { outer, repeated, .. }: &RowCount) -> Stri
     format!("{problem} {PAGES_REMEDY}. If the list is whole, set `ignore_totals = true`")
 }
 
-/// Returns the validators that say something about the file at `url`. A redirect may lead to another file each time. A
-/// signed URL has another query each time, so an `ETag` holds for its whole path.
+/// Returns those of the `known` validators that apply to the file at `url`.
+///
+/// A redirect may lead to another file each time, so `Last-Modified` applies only to the same URL. An `ETag` applies to
+/// the same path with any query, because a signed URL has another query each time. A list of several pages gets none: its
+/// first page may be unchanged while a later one has changed.
 fn validators_for(url: &str, known: &LinkValidators) -> Validators {
     if !known.is_whole_list {
         return Validators::default();

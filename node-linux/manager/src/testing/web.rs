@@ -59,7 +59,7 @@ pub(crate) struct Script {
     pub(crate) fails_for_all: bool,
     /// Number of readiness checks.
     pub(crate) looks: usize,
-    /// Items, sites of runs and paths that determine the outcome of each POST with them.
+    /// Message ids, sites of runs and paths of files, each with a mood. A POST that has one of them ignores `moods`.
     pub(crate) poison: Vec<(String, Mood)>,
     /// Terms and message ids of every POST.
     pub(crate) posts: Vec<(u64, Vec<String>)>,

@@ -66,7 +66,7 @@ impl Rooms {
         event: &Value,
     ) -> Result<(), WebhookError> {
         let cache_key = serde_json::to_string(to).unwrap_or_default();
-        // The server drops an event whose transaction it knows.
+        // A retry has the same `key`, and so the same transaction id. The server then drops the duplicate.
         let transaction = hex::encode(Sha256::digest(key));
         let put = async |Room { api, token, id }: &Room| {
             let url = format!("{api}/rooms/{}/send/m.room.message/{transaction}", encoded(id));
@@ -106,7 +106,7 @@ async fn enter(client: &Client, receiver: Receiver<'_>, to: &Destination) -> Res
         Ok(Room { api: api.clone(), token: token.clone(), id })
     };
     let login = match &to.login {
-        // With its own id, each login replaces the device of the last.
+        // The device id is fixed, so each login replaces the device of the last login instead of adding one.
         Some(Login::Password(user, password)) => json!({
             "type": "m.login.password", "identifier": {"type": "m.id.user", "user": user}, "password": password,
             "device_id": "SYMPHONY",
@@ -144,7 +144,10 @@ struct Session<'a> {
 }
 
 impl Session<'_> {
-    /// Returns the id of the room for an alias, an id or a user. One that names no server has that of the account.
+    /// Returns the id of the room for an alias, an id or a user.
+    ///
+    /// A target without a server gets the server of the account: for `@bot:example.org`, `#prices` means
+    /// `#prices:example.org`.
     async fn room(&self, target: &str) -> Result<String, WebhookError> {
         let is_whole = target.contains(':') || (target.starts_with('!') && target.len() == HASHED_ID_LEN);
         let name = if is_whole {

@@ -17,7 +17,7 @@ use symphony_config::is_base_path;
 /// The attributes of our pages that hold a link. Text cannot look like one, because its quotes are escaped.
 const ATTRIBUTES: [&str; 4] = ["href", "src", "action", "data-events"];
 
-/// The header of a response whose links have the path.
+/// The header that marks a response whose links have the path already, so that they do not get it twice.
 const MARK: &str = "symphony-rebased";
 
 /// Largest page, in bytes.
@@ -53,7 +53,7 @@ async fn rewrite(State(configured): State<Option<String>>, request: Request, nex
             headers.insert(name, value);
         }
     }
-    // A stored file may be HTML too.
+    // A stored file may be HTML too, and must stay unchanged. Its `Content-Disposition` tells it from a page.
     let is_page = headers.get(header::CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"text/html"));
     if !is_page || headers.contains_key(header::CONTENT_DISPOSITION) {
         return response;

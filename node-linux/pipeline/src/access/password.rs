@@ -18,12 +18,15 @@ use tokio::{sync::Mutex, time::Instant};
 
 use crate::problem::read_failed;
 
-/// Fewest and most characters of a password.
+/// Fewest characters of a password.
 pub const PASSWORD_LEN_MIN: usize = 8;
+/// Most characters of a password.
 const PASSWORD_LEN_MAX: usize = 1000;
 
-/// Wrong guesses of a client that cause no pause. Each further one doubles it, from a second on.
+/// Guesses that a client may make without a pause. After the third wrong one it waits 1 s, after the fourth 2 s, then 4
+/// s.
 const FREE_GUESSES: u32 = 3;
+/// Longest pause between two guesses.
 const GUESS_PAUSE_MAX: Duration = Duration::from_secs(60);
 
 /// Time after which the wrong guesses of a client are forgotten.
@@ -92,7 +95,10 @@ impl Passwords {
 }
 
 impl Guesses {
-    /// Returns what a client is known by. One subscriber has a whole /64 of IPv6.
+    /// Returns the key under which a client's guesses are counted, and forgets old guesses.
+    ///
+    /// For IPv6, the key is the /64, because one subscriber has all of it. The clients beyond `CLIENTS_MAX` share the key
+    /// `None`.
     fn key(&mut self, client: Option<IpAddr>) -> Option<IpAddr> {
         self.0.retain(|_, (_, at)| at.elapsed() < FORGET_AFTER);
         let client = client.map(|address| match address {

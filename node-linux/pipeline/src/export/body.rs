@@ -30,6 +30,7 @@ pub(super) struct Client {
 pub(super) fn written_by(write: impl FnOnce(&mut Output) -> io::Result<()> + Send + 'static) -> Body {
     let (parts, receiver) = mpsc::channel(2);
     let mut output = Output { unsent: Vec::new(), client: Client { parts, runtime: Handle::current() } };
+    // After `flush`, nothing is unsent. So the last `send` sends the empty part that marks the end.
     task::spawn_blocking(move || match write(&mut output).and(output.flush()).and_then(|()| output.send()) {
         Err(error) if !output.client.parts.is_closed() => tracing::warn!(%error, "an export broke off"),
         _ => {}

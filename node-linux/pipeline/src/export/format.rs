@@ -67,7 +67,8 @@ impl ExportFormat {
             Self::Xlsx => return xlsx::write(output, &headings, &mut rows.map(|row| row.map(&cells))),
             Self::Csv => write_csv(output, &headings, &mut rows.map(|row| row.map(&cells))),
             Self::Jsonl => rows.try_for_each(|row| {
-                // The text of a row is smaller than the row, and writing waits for the client.
+                // Writing may wait long for the client. The row is turned into text first and dropped, because its text
+                // takes less memory.
                 let line = serde_json::to_vec(&row?)?;
                 output.write_all(&line)?;
                 output.write_all(b"\n")

@@ -84,6 +84,7 @@ impl List for ItemSelection {
             numbers = database.exported_number_columns().await?;
             Ok::<_, DatabaseError>(scan)
         });
+        // A failure is passed on as the first row, so that `format.write` marks the export as incomplete.
         let (mut scan, failure) = scan.map_or_else(|error| (None, Some(Err(error))), |scan| (Some(scan), None));
         let batches = iter::from_fn(|| client.wait_for(scan.as_mut()?.next()).transpose());
         let columns = FieldColumns::new(fields.iter().map(|(name, is_money)| (name.as_str(), *is_money)));
@@ -246,13 +247,15 @@ fn all_pages<T>(
     client: Client,
     page: impl AsyncFn(Option<String>, u32) -> Result<Page<T>, DatabaseError>,
 ) -> impl Iterator<Item = io::Result<T>> {
+    // `Some(None)` asks for the first page. `None` ends the list, after the last page or an error.
     let mut cursor = Some(None);
     let mut limit = PAGE_LEN;
     rows_of(iter::from_fn(move || {
         let read = client.wait_for(page(cursor.take()?, limit));
         Some(read.map(|Page { rows, next }| {
             cursor = next.map(Some);
-            // A page of large rows is short, and the database has sent the others in vain.
+            // A page of large rows is cut short, and the database has then sent the remaining rows in vain. So the next
+            // request asks for only twice as many rows as this page had.
             limit = u32::try_from(2 * rows.len()).unwrap_or(PAGE_LEN).clamp(1, PAGE_LEN);
             rows
         }))

@@ -54,7 +54,8 @@ impl MailClaims {
         let mut grant = MailGrant::default();
         let wanted = lasting.into_iter().map(|id| (id, false)).chain(ended.iter().cloned().map(|id| (id, true)));
         for (id, is_of_end) in wanted {
-            // After a restart, a manager also knows the mailed faults that only another manager can see.
+            // The end must wait while any manager sees the fault. A manager that has restarted reads all reported faults
+            // from the database, also those that only another manager can see, and would take them for ended.
             if is_of_end && !is_sent && faults.iter().any(|fault| fault.id == id) {
                 grant.pending.push(id);
                 continue;
@@ -66,7 +67,8 @@ impl MailClaims {
             }
         }
 
-        // The faults of one notice end together. If two managers kept a part of them each, both would wait for ever.
+        // The faults of one notice end together. If two managers each held the claims for some of these ends, both would
+        // wait for ever. So a manager that must wait for one end gives up its claims for the others.
         if !is_sent && ended.iter().any(|id| grant.pending.contains(id)) {
             claims.retain(|_, claim| claim.is_sent || !claim.is_of_end || claim.manager != manager);
         }

@@ -149,8 +149,9 @@ impl ClusterHealth {
 
     /// Returns why a failover could not rely on a member. Several nodes may say the same.
     fn weaknesses_of(&self, member: &MemberHealth) -> BTreeSet<&str> {
-        // A leader of release 0.2.4 passes on no alarms, so the word of followers counts. It does not tell them of a
-        // dead member either, and each would then blame its own link.
+        // Usually the alarms of all members count, because a leader of release 0.2.4 passes on none of its followers. But
+        // while the leader finds a member silent, only the leader's alarms count. Such a leader does not tell its
+        // followers of the dead member, and each of them would blame its own link.
         let misses_member =
             |leader: &&MemberHealth| leader.alarm_details.iter().any(|alarm| alarm.kind == MEMBER_SILENT);
         let reporters = self.leader_row().filter(misses_member).map_or(self.members.as_slice(), std::slice::from_ref);

@@ -49,6 +49,7 @@ impl StoredDestinations {
 impl KnownReceivers {
     /// Takes what the database has now.
     pub fn follow(&mut self, destinations: StoredDestinations, revision: Option<i64>) {
+        // `None` is less than any revision, so a new database without one has gone back too.
         let has_gone_back = revision < self.revision;
         self.are_lost = has_gone_back && !self.destinations.is_empty() && destinations != self.destinations;
         if !self.are_lost {

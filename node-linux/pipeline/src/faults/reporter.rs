@@ -28,7 +28,8 @@ pub trait ReporterIo: Send {
     /// Returns whether a notice can leave now.
     fn outlet(&self) -> Outlet;
 
-    /// Sends the notices that wait for single receivers, and then the `new` one. Returns whether any receiver has got that.
+    /// Sends the earlier notices that some receivers still lack, and then the `new` one. Returns whether any receiver has
+    /// got the new one.
     fn send(&mut self, new: Option<&Notice>) -> impl Future<Output = bool> + Send;
 }
 

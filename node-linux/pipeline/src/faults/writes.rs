@@ -50,7 +50,7 @@ pub struct WriteFailure {
 /// What one leader knows of its writes.
 #[derive(Debug)]
 pub struct WriteHealth {
-    /// The error of the latest trial.
+    /// The error of the latest trial; none if it has passed. Any message would meet this error.
     obstacle: Option<String>,
     /// The latest write of each kind, if it has failed.
     failures: BTreeMap<WriteKind, WriteFailure>,
@@ -70,7 +70,7 @@ impl WriteHealth {
     /// Notes a write that was committed.
     pub fn note_success(&mut self, kind: WriteKind, now: Instant) {
         self.failures.retain(|other, failure| *other != kind && other.may_be_repeated(failure.at, now));
-        // If real items are stored and none fails, the trial's own item is at fault.
+        // Real items are stored, and no write has failed lately. If the trial still fails, the cause is its own item.
         if kind == WriteKind::Items && !self.failed_at.is_some_and(|at| kind.may_be_repeated(at, now)) {
             self.obstacle = None;
         }

@@ -233,6 +233,7 @@ impl RoleCommand {
                 ]
             }
             Self::Scraper(scraper) => {
+                // An empty value restores the default of `scraper.every`, which is no interval.
                 let never = scraper.once.then(String::new);
                 vec![
                     setting("--every", "scraper.every", scraper.every.as_ref()),

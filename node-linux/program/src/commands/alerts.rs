@@ -90,7 +90,7 @@ impl AlertsCommand {
         };
         let mut rules = symphony_notify::rules(&loaded.config);
         let stored = definitions::stored(Kind::Rule, options.manager.url.as_ref(), &loaded.config);
-        // A rule of this file may be a draft of the one in the database.
+        // A rule of the configuration wins over a stored rule of the same name, because it may be a draft of that rule.
         let own: Vec<_> = rules.iter().map(|rule| rule.recipients.rule.clone()).collect();
         rules.extend(stored.into_iter().filter(|stored| !own.contains(&stored.name)).filter_map(|stored| {
             let rule = AlertSettings::deserialize(stored.settings).ok()?.rule(0);
@@ -172,6 +172,7 @@ async fn try_rules(client: &WebClient, url: &str, rules: &[Rule], last: u32) -> 
 /// Returns the `last` changes, the oldest first.
 async fn latest_changes(client: &WebClient, url: &str, last: u32) -> Result<Vec<Change>, ClientError> {
     let mut changes = Vec::new();
+    // A cursor such as `-1000` begins with the latest 1,000 changes.
     let mut cursor = format!("-{last}");
     loop {
         let path = format!("/v1/changes?limit={PAGE_LEN}&cursor={}", encoded(&cursor));

@@ -201,6 +201,7 @@ where
         loop {
             let response = client.post_json(url, &path, &(), ACTION_TIMEOUT).await;
             let Err(ClientError::Refused { problem, .. }) = &response else { return response };
+            // The refusal of an action that is not finished yet names a path. A `POST` to that path goes on waiting.
             let resume = problem.extensions.get(RESUME).and_then(serde_json::Value::as_str);
             let Some(resume) = resume.filter(|path| path.starts_with("/v1/cluster/")) else { return response };
             complain(format_args!("waiting: {}", one_line(problem.detail.as_deref().unwrap_or_default())));

@@ -121,6 +121,7 @@ fn add_stored_site(options: &PreviewOptions, config: &mut Config) {
     }
     let stored = super::definitions::stored(Kind::Site, None, config).into_iter().find(|site| site.name == *name);
     let Some(mut site) = stored.and_then(|site| Site::of_settings(&site.settings).ok()) else { return };
+    // `|` instead of `||`, so that the headers are removed even if there is a proxy.
     if site.proxy.take().is_some() | !std::mem::take(&mut site.headers).is_empty() {
         output::warn("the headers and the proxy of the site are secret, so this preview goes without them");
     }

@@ -80,7 +80,7 @@ fn recover(node: &config::Node, options: &RecoverOptions) -> Result<String, Reco
             directory.highest_id = members.iter().copied().fold(directory.highest_id, u16::max);
             directory.encode().ok_or(symphony_raft::RecoverError::ValueTooLong)?
         }
-        // It can be replaced only in a running cluster.
+        // A damaged value is kept as it is. It can be replaced only in a running cluster.
         Err(ValueError::Damaged) => state.document().value().to_vec(),
         Err(later @ ValueError::Later(_)) => return Err(RecoveryError::Value(later)),
     };
@@ -110,8 +110,12 @@ fn recover(node: &config::Node, options: &RecoverOptions) -> Result<String, Reco
 
 /// Returns the term after a recovery at the Unix time `now`, on a node that knows terms up to `known`.
 ///
-/// The node may have missed earlier recoveries, so the term is the time in microseconds. It must also reach the next
-/// billion. If that is higher, the date is added to it, so that two nodes with the same state still get rising terms.
+/// The term must be above all terms that the cluster has used, but this node may have missed earlier recoveries. So the
+/// term is the higher of two numbers:
+///
+/// - The Unix time in microseconds, such as 1,767,225,600,000,000 at the start of 2026. It usually wins.
+/// - The next multiple of a billion above `known`, because that counts as a recovery. The tenths of a second since 2025
+///   are added, so that of two nodes with the same state, the one that recovers later gets the higher term.
 fn next_term(known: u64, now: Duration) -> Option<u64> {
     let next_billion = (u128::from(Term(known).recoveries()) + 1) * u128::from(BILLION);
     let term = now.as_micros().max(next_billion + now.saturating_sub(DATE_MIN).as_millis() / MILLIS_PER_TERM);

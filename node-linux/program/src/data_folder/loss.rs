@@ -26,8 +26,8 @@ pub(crate) fn check_database_file(folder: &Path, file: &Path) -> Result<(), Fold
     Ok(())
 }
 
-/// Returns whether `serve` has led in this folder. The state alone does not tell, because it is older than the first
-/// write.
+/// Returns whether `serve` has led in this folder. Its state file alone does not tell, because that is created before the
+/// first write to the database.
 pub(crate) fn has_served(folder: &Path) -> bool {
     let has = |name| folder.join(name).exists();
     has(SERVE_STATE_FILE) && (has(USED_FILE) || has("scraper"))

@@ -34,7 +34,11 @@ impl ListProgress {
     /// Returns what the lists wait for, for people. The text changes whenever they make progress.
     pub(super) async fn missing(&mut self, pipeline: &Pipeline) -> Result<Option<String>, DatabaseError> {
         let read_at = *pipeline.nodes.lists_read.borrow();
-        // The leader's first search defines the links.
+        // `read_at` is the start of the leader's latest search that found no list left to read. The lists are done after
+        // three steps:
+        // 1. The leader has searched once, which defines the links to fetch.
+        // 2. The manager has delivered all files, at `fetched_at`.
+        // 3. A search that began after that has found nothing left.
         if read_at.is_some() && self.fetched_at.is_none() {
             if let Some(unfetched) = unfetched(pipeline).await? {
                 return Ok(Some(unfetched));

@@ -117,7 +117,8 @@ impl Nodes {
         };
         let stop = CancellationToken::new();
         let listener = listen::with_hosts(Listener::from(listener), &setup.config);
-        // The nodes start one after the other, so the later ones could not answer a question.
+        // As a founder, a node does not ask the other members whether a cluster runs already. The nodes start one after
+        // the other, so the later ones could not answer.
         let node = WebNode::start(&setup.config, &self.tls, listener, Setup::Founder, &stop).await.map_err(failed)?;
         let Some(node) = node else { return Err(NodeError::Stopped(id)) };
         let node = node.with_own_queue(Arc::clone(&self.queue)).with_lists_read(self.lists_read.clone());

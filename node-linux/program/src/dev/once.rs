@@ -93,7 +93,8 @@ async fn poll(
     started_at_ms: i64,
 ) -> Result<(Vec<String>, Counts), LaunchError> {
     let totals = pipeline.progress.borrow().totals;
-    // Each step is read after the one that feeds it.
+    // The stages are read in the order of the pipeline. Work that moves on between two reads is then seen in the later
+    // stage, and is not missed.
     let lists = list_progress.missing(pipeline).await?;
     let unsettled = pipeline.broker.unsettled().await?;
     let uploaded = totals.files_uploaded.min(FILES_CHECKED_MAX.into());

@@ -18,7 +18,8 @@ pub(super) const CLUSTER: &str = "serve";
 /// Time between runs of a site that names none.
 const EVERY: Duration = Duration::from_secs(3600);
 
-/// Each heartbeat wakes the processor, and the start takes three of them.
+/// Time between heartbeats. A shorter one wakes the processor more often. A longer one delays the start, which takes up
+/// to three heartbeats.
 const HEARTBEAT: Duration = Duration::from_millis(500);
 
 /// Warnings, except those about an election that this node cannot lose.
@@ -26,7 +27,8 @@ const LOG_FILTER: &str = "warn,symphony_protocols::driver::tally=error";
 
 /// Replaces the defaults of a cluster.
 pub(crate) fn fill_defaults(loaded: &mut Loaded, folder: &Path) {
-    // The output of `config example` names the default database and FTP server, and so chooses neither.
+    // A database or an FTP server with the default values counts as not set. The user may have copied the output of
+    // `config example`, which names both.
     if loaded.config.database == Database::default() {
         loaded.config.database.url = data_folder::sqlite(folder, DATABASE_FILE);
     }

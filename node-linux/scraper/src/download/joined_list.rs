@@ -1,4 +1,7 @@
 //! Joins the pages of a list into one file: the first page, with the rows of the others behind its own.
+//!
+//! For example, `{"total": 3, "items": [a, b]}` and `{"total": 3, "items": [c]}` become
+//! `{"total": 3, "items": [a, b,c]}`. Only the bytes of the rows are copied. All else is from the first page.
 
 use super::{
     json_page,
@@ -77,7 +80,10 @@ impl JoinedList {
     }
 }
 
-/// Returns whether an object is a row like the `first`, by the names of their members. An error may have a `code` too.
+/// Returns whether an object is a row like the `first`, by the names of their members.
+///
+/// One shared name is enough, unless the object looks like an error: `{"code": …, "message": …}` shares `code` with a
+/// product, but has a further member, and only names that errors have.
 fn is_like_row(names: &[String], first: &[String]) -> bool {
     let shared = names.iter().filter(|name| first.contains(name)).count();
     let is_error = shared < names.len() && names.iter().all(|name| is_part_of_error(name));

@@ -1,4 +1,8 @@
 //! Finds the arrays in a page of JSON, and the statements around them.
+//!
+//! A *statement* is a value outside the arrays, which may tell of further pages. In
+//! `{"meta": {"total": 25}, "items": […]}`, the array `items` has the rows, and `meta/total` is a statement. The module
+//! `paging` interprets the statements.
 
 use std::fmt;
 
@@ -14,7 +18,8 @@ use super::{
 /// Most objects around an array, as in the reader of lists.
 const DEPTH_MAX: usize = 8;
 
-/// Most members of an object, and most arrays of a page. More are products, and no envelope.
+/// Most members of an object, and most arrays of a page. An object with more holds products by their keys, and is no
+/// wrapper around the rows.
 const MEMBERS_MAX: usize = 1000;
 
 /// Longest text or array of links that is examined, in bytes.
@@ -100,6 +105,7 @@ impl Walk<'_> {
             rows.outer = elements.new;
             rows.repeated = elements.repeated;
         }
+        // `array` is a slice of `text`, so their addresses give its position. The range leaves out the brackets.
         let start = array.as_ptr().addr() - self.text.as_ptr().addr();
         parts.push(Part { name: path.into(), range: start + 1..start + array.len() - 1 });
         Some(())
@@ -114,7 +120,8 @@ impl Walk<'_> {
                 return;
             }
             let has_known_id = id_of(element).is_some_and(|id| self.seen.note_id(name, id));
-            // Different products have equal variants, such as `{"size": "S"}`.
+            // Different products have equal variants, such as `{"size": "S"}`. So equal bytes show a repeat only for a
+            // row.
             let is_row = level == Level::Outermost || is_product(name);
             let has_known_bytes = is_row && self.seen.note(name, element.as_bytes());
             if has_known_id || has_known_bytes {

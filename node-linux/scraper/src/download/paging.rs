@@ -1,6 +1,19 @@
 //! Collects what a response says about the further pages of its list, in its headers or around its rows.
 //!
-//! The lists have names in lower case, with letters and digits only. A prefix such as `hydra:` does not count.
+//! A *statement* is a value outside the rows, such as `"total": 25`. Its name tells what it means:
+//!
+//! | statement | example | effect |
+//! |---|---|---|
+//! | URL of the next page | `"next": "/items?page=2"` | It is followed, unless a flag says that this is the last page. |
+//! | flag, or clear total | `"has_more": true`, `"total_pages": 3` | It announces more if the list has not reached its end. |
+//! | cursor | `"next_cursor": "abc"` | It announces more, unless there is a flag or a clear total. |
+//! | vague total | `"count": 25` | Like a clear total, but it does not overrule a cursor. |
+//!
+//! Only URLs are followed. If the last page that was fetched still announces more, the download fails, because rows are
+//! missing.
+//!
+//! The constants below list names in lower case, with letters and digits only. So `totalitems` matches `total_items` and
+//! `totalItems`. A prefix such as `hydra:` does not count.
 
 use super::row_count::RowCount;
 
@@ -12,23 +25,26 @@ const NEXT: &str = "next nextpage nexturl nextlink nextpageurl nextpagelink next
 /// Shortest `offset` that is a cursor, unless it has Airtable's prefix `itr`. A time zone such as `UTC+01:00` is shorter.
 const CURSOR_SIZE_MIN: usize = 10;
 
-/// Names within one of those, as in `links/next/href`.
+/// Names of the link or the cursor within a member `next`, as in `links/next/href`.
 const TARGETS: &str = "href url uri link after cursor page offset";
 
-/// Names of a flag that is true before the last page, and of one that is true on it.
+/// Names of a flag that is true before the last page.
 const HAS_MORE: &str = "more hasmore hasmoreitems hasmorepages moreresults hasnext hasnextpage";
+/// Names of a flag that is true on the last page.
 const IS_LAST: &str = "last islast lastpage islastpage";
 
 /// Names of a flag that is true if rows are missing. It may be false on every page.
 const TRUNCATED: &str = "truncated istruncated";
 
-/// Names of the number of pages, and of the number of rows on all pages.
+/// Names of the number of pages.
 const PAGES: &str =
     "pages totalpage totalpages pagecount pagescount pagestotal lastpage numpages nbpages numberofpages";
+/// Names of the number of rows on all pages.
 const ROWS: &str = "totalcount totalitems totalresults totalelements totalrecords totalproducts totalentries totalhits \
                     totalrows totalsize nbhits numfound odatacount";
 
-/// Names that may also count the rows of one page, or something else. They count only within one of [`ABOUT_LIST`].
+/// Names that may also count the rows of one page, or something else. They count only at the top level, or in a member
+/// for which `may_hold_list` is true. The largest of their numbers is kept.
 const VAGUE_ROWS: &str = "total count productcount productscount itemcount itemscount recordcount recordscount \
                           resultcount resultscount productstotal itemstotal recordstotal numberofitems numresults";
 
@@ -41,14 +57,16 @@ const HOLDERS: &str = "products items offers articles records hits productlist i
 /// Names of the message of an error.
 const ERRORS: &str = "error errors errormessage errormsg errorcode errmsg errcode fault exception";
 
-/// Names of the outcome of a request, and its values after a failure.
+/// Names of the outcome of a request.
 const OUTCOMES: &str = "status statuscode code state result ack";
+/// Values of such an outcome after a failure.
 const FAILURES: &str = "error err fail failed failure false nok ko throttled ratelimited unauthorized";
 
 /// Names of the other members of an error.
 const ERROR_DETAILS: &str = "message msg detail details description reason title type fields id success retryafter";
 
-/// The statements of a response. Each has the name under which it was found.
+/// The statements of a response. Except for the URL, each text is the path at which the statement was found, for error
+/// messages.
 #[derive(Default)]
 pub(super) struct Paging {
     next_url: Option<String>,
@@ -119,7 +137,8 @@ impl Paging {
         self.note(name, value.trim());
     }
 
-    /// Takes the totals that only an earlier page has stated. An error with the status 200 has none.
+    /// Takes the totals of the earlier page if this page states none. An error with the status 200 states none, and must
+    /// not pass for the end of the list.
     pub(super) fn inherit_totals(&mut self, earlier: Self) {
         if self.pages.is_none() && self.rows.is_none() && self.vague_rows.is_none() {
             self.pages = earlier.pages;
@@ -132,7 +151,8 @@ impl Paging {
     /// of them may be on neither page. `rows` are those before this page.
     pub(super) fn fallen_total(&self, earlier: &Self, rows: &RowCount) -> Option<&str> {
         let fallen = |now: &(String, usize), before: &(String, usize)| now.0 == before.0 && now.1 < before.1;
-        // A number that the rows have reached may count only its own page.
+        // A total that the rows have reached already may count only its own page. It is then lower on a short last page,
+        // so it is ignored.
         let is_open = |(_, total): &&(String, usize)| !rows.reaches(*total);
         let pairs = [
             self.pages.as_ref().zip(earlier.pages.as_ref()).filter(|((_, pages), _)| *pages > 0),

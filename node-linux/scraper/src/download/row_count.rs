@@ -2,6 +2,9 @@
 //!
 //! Only the reader of lists knows which records are products. They may be within categories, or in several arrays. So the
 //! records of each name and of each depth are counted too. Rows and records that an earlier page had do not count.
+//!
+//! For example, a page states a total of 6, and has 2 categories with 3 `offers` each. Its outer array has only 2 rows.
+//! But there are exactly 6 records with the name `offers`, so the total is reached.
 
 use std::collections::HashMap;
 

@@ -1,4 +1,10 @@
 //! Finds the products in a page of XML, and the statements beside them.
+//!
+//! A *record* is an element with children or attributes, so it may be a product. Among the names of records that occur
+//! more than once, the one with the most bytes counts as that of the rows.
+//!
+//! A *statement* is a value that may tell of further pages, such as `<total>25</total>` in the root or in `<meta>`. The
+//! module `paging` interprets the statements.
 
 use std::{borrow::Cow, collections::HashMap, ops::Range};
 

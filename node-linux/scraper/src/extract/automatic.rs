@@ -24,13 +24,15 @@ use crate::{
 #[derive(Default)]
 pub(super) struct Languages {
     pub(super) others: Vec<PageId>,
-    /// Whether one of them is preferred.
+    /// Whether one of the `others` is preferred, so that this page counts as its translation.
     pub(super) is_translation: bool,
 }
 
 impl Languages {
-    /// Prefers the page whose path is most like that of a start page, and then the shortest. A start page stands for
-    /// itself.
+    /// Finds the page's other languages, and whether one of them is preferred. A start page is never a translation.
+    ///
+    /// The preferred URL shares the most leading path segments with a start page. Among equals, it is the shortest. With
+    /// the start page `/de/`, `/de/lampe` is preferred to `/en/lamp`.
     pub(super) fn new(request: &Request<'_>, products: &Products) -> Self {
         let plan = request.plan;
         if plan.mode != Mode::Automatic || plan.start.contains(request.url) {
@@ -64,6 +66,8 @@ pub(super) fn drafts(request: &Request<'_>, products: Products) -> Vec<Draft> {
     let skips_others = request.plan.only_named_variants && products.own.iter().any(|product| product.is_named);
     let own = products.own.iter().filter(|product| product.is_named || !skips_others).map(|product| {
         let suffix = |variant: &str| if variant.is_empty() { String::new() } else { format!("#{variant}") };
+        // The item may be stored under the empty suffix too: if it is the page's only product, or if the variants were
+        // once read as one product with this variant's price.
         let former =
             product.former.as_deref().into_iter().chain((!is_variant || product.former.is_some()).then_some(""));
         if request.plan.price_hint.is_some() {
@@ -90,8 +94,10 @@ pub(super) fn drafts(request: &Request<'_>, products: Products) -> Vec<Draft> {
     own.chain(listed).collect()
 }
 
-/// Adds the automatic fields to an item that selectors have read. One of several items gets those of the product with
-/// its `sku` or `name`.
+/// Adds the automatic fields to an item that selectors have read.
+///
+/// They come from the product with the item's `sku`. Otherwise, the only item of a page takes the page's own product, and
+/// any other item takes the product with its `name`.
 pub(super) fn complete(plan: &SitePlan, draft: &mut Draft, products: &Products, is_alone: bool) {
     let with_same = |name: &str| {
         let value = draft.fields.get(name)?;

@@ -44,7 +44,7 @@ pub(crate) struct PageContent {
     pub(crate) doubts: BTreeSet<String>,
     /// Why the page has no item, if it shows a reason.
     pub(crate) obstacle: Option<Obstacle>,
-    /// The amounts that it shows, if a preview wants them.
+    /// The amounts of money that the page shows, if a preview wants them.
     #[serde(skip)]
     pub(crate) amounts: Vec<ShownAmount>,
 }
@@ -83,7 +83,7 @@ pub(crate) struct FoundItem {
     pub(crate) is_named: bool,
     /// Its page in other languages.
     pub(crate) translations: Vec<PageId>,
-    /// Whether one of those is preferred.
+    /// Whether one of the `translations` is preferred to this page.
     pub(crate) is_translation: bool,
 }
 

@@ -33,7 +33,9 @@ pub(crate) fn is_switch(link: &Url, page: &Url) -> bool {
 
 /// Returns the URL of a page with the currency that the shop carries along in its `links`, as in `/lamp?cur=EUR`.
 ///
-/// A switch leads to the page itself, or to one action. A carried currency leads to several pages that have no link without it.
+/// Such a parameter switches nothing, and `is_switch` accepts the links that share it with the returned URL. A real
+/// switch leads to the page itself, or to one action such as `/set-currency`. So a currency counts as carried if its
+/// links lead to at least two other paths, to which no link leads without a currency.
 pub(crate) fn with_carried_currency(page: &Url, links: &[Url]) -> Url {
     let mut plain_paths = BTreeSet::from([page.path()]);
     let mut paths_by_choice: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();

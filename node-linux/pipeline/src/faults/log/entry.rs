@@ -188,7 +188,8 @@ impl Entry {
         self.absence.is_none() || (self.is_flapping && !self.has_ended())
     }
 
-    /// The latest error of an outage often comes from the part's start, so the end repeats the first one.
+    /// Returns the fault with the cause of its first notice, for the notice of its end. The latest cause would mislead:
+    /// it often comes from the moment when the failed server starts again.
     fn with_first_cause(&self) -> Fault {
         let cause = self.first_cause.as_ref().unwrap_or(&self.fault.cause);
         Fault { cause: cause.clone(), ..self.fault.clone() }

@@ -81,7 +81,7 @@ pub(super) struct Console {
 }
 
 impl Console {
-    /// Opens a port, and waits for a board. So no secret goes to another device.
+    /// Opens a port, and waits until a board answers the greeting. That way, no secret is sent to another kind of device.
     pub(super) fn open(port: &Path) -> Result<Self, ConsoleError> {
         let file = open_serial(port).map_err(|error| ConsoleError::Port { port: port.to_owned(), error })?;
         let mut console = Self { port: port.to_owned(), file, lines: Lines::default() };

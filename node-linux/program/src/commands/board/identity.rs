@@ -1,4 +1,12 @@
 //! Chooses a board's node id. A board keeps its id until its state is erased, and never gets another node's id.
+//!
+//! The board's `status` tells its `state` and its `id`. Once it has met a cluster, it also tells that cluster's `origin`,
+//! a digest that differs between clusters.
+//!
+//! - A board that is erased, or is about to be, gets the next free id. If a witness or an observer is listed at its
+//!   address and has never been met, the board gets that member's id instead.
+//! - A board with a saved state keeps its id. It is refused if the state is from another cluster, or if the id has gone
+//!   to another node.
 
 use symphony_model::api::{MemberInfo, Members};
 use thiserror::Error;
@@ -31,7 +39,8 @@ pub(super) fn choose(
     let at_address = members.member_at(address);
     let is_foreign = status.get("origin").is_some_and(|origin: u32| origin != members.origin);
     let known = status.get("id").and_then(|id| members.member(id)).filter(|_| !is_foreign);
-    // Before the board has met the cluster, its id may have gone to another node.
+    // The member with the board's id is this board if the board has met the cluster. Before that, the id may have gone to
+    // another node, so the member must have the board's new or present address.
     let own = known.filter(|member| {
         status.get::<u32>("origin").is_some() || at_address == Some(member) || member.address == status.get("address")
     });

@@ -107,7 +107,8 @@ pub(super) async fn restore(config: &Config, folder: &Path, file: &Path, replace
             symphony_store::copy(&format!("sqlite:{}", part.display()), url, Some(&config.tls.client()?)).await?;
         return Ok(format!("Restored {rows} rows into the database of database.url.\n"));
     };
-    // This also takes a log away that has lost its database.
+    // The old files are renamed even if the database is empty or missing: its write-ahead log may still be there, and
+    // must not be applied to the restored file.
     let kept = PathBuf::from(format!("{}.before-{}", target.display(), now_ms()));
     rename_database(target, &kept)?;
     put_in_place(&part, target)?;

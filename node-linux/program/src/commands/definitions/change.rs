@@ -150,7 +150,7 @@ async fn find_site(
     }
     match sites.pop() {
         Some(site) => Ok((site.name.clone(), Some(site))),
-        // The host has a site on another port.
+        // The usual name is taken by a site on another port of the host, so the new name gets the port as its suffix.
         None if defined(&usual).await?.is_some() => {
             Ok((format!("{usual:.58}-{}", urls.first().and_then(Url::port_or_known_default).unwrap_or_default()), None))
         }

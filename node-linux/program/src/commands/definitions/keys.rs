@@ -92,6 +92,9 @@ pub(super) fn list_name(kind: Kind) -> &'static str {
 }
 
 /// Reads a value as its key takes it: as text, as TOML, or as the only element of a list.
+///
+/// The first of these three forms with which the settings deserialize wins. So `name=10` is a text, `pages_max=10` a
+/// number, and `to=you@example.org` a list of one address.
 fn parse_value(kind: Kind, key: &str, text: &str) -> Value {
     let fits = |value: &Value| {
         let mut keys = Keys::new();

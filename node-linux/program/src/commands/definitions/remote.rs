@@ -22,16 +22,18 @@ use crate::{
 
 /// Longest wait for a server's first response.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
-/// Time after which a command shows what it is waiting for, and after which it gives up.
+/// Time after which a command shows what it is waiting for.
 const SILENCE_MAX: Duration = Duration::from_secs(1);
+/// Time after which a command gives up.
 const WAIT_MAX: Duration = Duration::from_secs(30);
 
 /// Reads and changes the definitions of one kind: sites, feeds or rules.
 pub(super) struct DefinitionClient {
     pub(super) kind: Kind,
     client: WebClient,
-    /// The server that was found, and the leader that it has named.
+    /// Base URL of the server that was found.
     url: String,
+    /// Base URL of the leader that a node has named. Requests go there while it is set.
     leader: RefCell<Option<String>>,
 }
 
@@ -135,6 +137,7 @@ pub(in crate::commands) fn stored(kind: Kind, url: Option<&ServerUrl>, config: &
     let read = async {
         let (client, url) = manager::client(url, config).ok()?;
         let remote = DefinitionClient::new(kind, client, url);
+        // One request without retries comes first, because `all` would wait 30 s for a manager that is not there.
         remote.client.definitions(&remote.url, kind, ("cursor", "")).await.ok()?;
         remote.all().await.ok()
     };

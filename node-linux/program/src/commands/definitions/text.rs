@@ -81,6 +81,8 @@ pub(super) fn table(definition: &DefinitionView) -> String {
         notes.into_iter().flatten().chain(findings).map(|it| format!("# {}\n", one_line(&it))).collect();
     text += &format!("[[{}]]\n", list_name(*kind));
     let mut keys: Vec<_> = keys.iter().collect();
+    // `false` sorts first. So the order is: `name`, then `start`, `path` or `url`, then the plain values, and then the
+    // tables.
     keys.sort_by_key(|(key, value)| {
         (*key != "name", !matches!(key.as_str(), "start" | "path" | "url"), value.is_object())
     });

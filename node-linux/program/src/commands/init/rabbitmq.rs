@@ -14,8 +14,8 @@ const SALT_SIZE: usize = 4;
 /// The account of the user's own programs.
 const PUBLISHER: &str = "publisher";
 
-/// The only exchange that it may write to. Through the default exchange, it could also make the requests of a scraper,
-/// and so read and add sites.
+/// The only exchange that the account `publisher` may write to. Through the default exchange, it could also make the
+/// requests of a scraper, and so read and add sites.
 const EXCHANGE: &str = "items";
 
 /// Returns the definitions that RabbitMQ reads at its start. With `publisher_password`, they have that account too.
@@ -27,7 +27,8 @@ pub(super) fn definitions(account: &str, password: &str, publisher_password: Opt
         return Ok(format!("{:#}\n", json!({ "users": [roles], "vhosts": vhosts, "permissions": [all_rights] })));
     };
 
-    // A binding needs its queue. The roles refuse one with other arguments than their own.
+    // A binding needs its queue, so the queue is defined here too. It must have the arguments with which the roles
+    // declare it, or they refuse it.
     let queue = config::Broker::default().queue;
     let arguments = BTreeMap::from(queue_arguments(&queue));
     let definitions = json!({

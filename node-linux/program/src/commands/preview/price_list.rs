@@ -101,7 +101,8 @@ fn settings(path: &str, name: Option<&str>, feeds: &[FeedSettings]) -> Result<Fe
         let names: Vec<_> = feeds.iter().map(|feed| feed.name.as_str()).collect();
         return Err(format!("the configuration has no feed {name:?}; it has {}", names.join(", ")));
     }
-    // The next list probably has another date or number in its name.
+    // The next list probably has another date or number in its name. So `acme-2025-03.xlsx` gets the name `acme` and the
+    // pattern `acme*.xlsx`.
     let start = file.split(|char: char| char.is_ascii_digit() || char == '.').next().unwrap_or_default();
     let start = start.trim_end_matches(|char: char| !char.is_alphabetic());
     let ending = file.rsplit('.').next().unwrap_or_default();

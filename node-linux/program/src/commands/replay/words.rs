@@ -20,7 +20,7 @@ pub(super) fn notable(steps: &[Step]) -> BTreeSet<usize> {
             }
             Input::PollMessage => step.sent.is_some_and(|(_, message)| !message.is_some_and(is_routine)),
             Input::PollSave => !std::mem::replace(&mut is_saving, true),
-            // A leader also writes its state to test its disk.
+            // A save is notable only if the node has asked for it. A leader also writes its state just to test its disk.
             Input::Saved(_) => std::mem::take(&mut is_saving),
             Input::PollEvent => !matches!(step.event, Some(Event::LeaderChanged { .. })),
             Input::Timers | Input::Handshake | Input::PeersWithRoom(_) => false,
