@@ -50,7 +50,8 @@ impl<F: NorFlash> Ring<F> {
         Ok(Contents { latest: latest.transpose()?, cursor: scan.finish() })
     }
 
-    /// Writes a record, and reads it back. Returns how many such records pages of so many `erasures` last for.
+    /// Writes a record, and reads it back. Returns how many records of this size the flash lasts for, if each page can be
+    /// erased `erasures` times.
     pub(crate) async fn append(&mut self, payload: &[u8], erasures: u32) -> Result<Endurance, StorageError<F::Error>> {
         let cursor = self.cursor.as_mut().ok_or(StorageError::Unwritable)?;
         let mut record = cursor.begin(payload).ok_or(StorageError::Unwritable)?;
@@ -66,7 +67,7 @@ impl<F: NorFlash> Ring<F> {
         Ok(cursor.commit(&record, erasures))
     }
 
-    /// Erases all pages, that of the latest data last.
+    /// Erases all pages. The page with the latest data comes last, so that a loss of power cannot bring older data back.
     pub(crate) async fn erase(&mut self) -> Result<(), StorageError<F::Error>> {
         let layout = self.pages.layout;
         let mut page = self.cursor.take().and_then(|cursor| cursor.kept_page()).unwrap_or(layout.last_page());

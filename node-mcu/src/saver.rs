@@ -55,7 +55,7 @@ impl Saver {
         self.failures.get()
     }
 
-    /// Carries out requests for ever. A page lasts for so many `erasures`.
+    /// Carries out requests for ever. `erasures` is how often a page of the flash can be erased.
     pub(crate) async fn run<F: NorFlash<Error: Format>>(&self, storage: &mut Storage<F>, erasures: u32) -> ! {
         let mut retry = RETRY_MIN;
         loop {
@@ -75,7 +75,8 @@ impl Saver {
             };
             retry = RETRY_MIN;
             self.failures.set(0);
-            // The node repeats its request while it waits.
+            // The node repeats its request while it waits. Drop a repetition of the state that was just saved, and keep a
+            // newer one.
             if let Some(newer) = self.requested.try_take().filter(|requested| *requested != state) {
                 self.request(newer);
             }

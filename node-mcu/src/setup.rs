@@ -184,6 +184,7 @@ impl Draft {
             ("send", self.send.is_some()),
             (
                 "member",
+                // The board itself must be listed. A board that joins needs one more member.
                 self.members.iter().any(|(member, _)| Some(member.id) == self.id)
                     && self.members.len() > self.join.into(),
             ),

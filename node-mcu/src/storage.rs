@@ -70,6 +70,8 @@ impl<F: NorFlash> Storage<F> {
     /// [`StorageError`]: the node must not start.
     pub async fn load(&mut self) -> Result<Option<PersistentState<PEERS_MAX, VALUE_MAX>>, StorageError<F::Error>> {
         let mut buffer = Buffer::new();
+        // Releases 0.0 and 0.1 have another format, which `map` reads. What a torn first save of theirs has left is no
+        // foreign data.
         let own_until = map::end_of_torn_first_save(&mut self.ring.pages, &mut buffer).await?;
         let cursor = match self.ring.scan(&mut buffer.0, own_until, decode).await? {
             Contents { latest: None, cursor } => cursor,
@@ -79,6 +81,7 @@ impl<F: NorFlash> Storage<F> {
             }
         };
 
+        // The ring has no record, so look for a state in the earlier format.
         if let Some((page, state)) = map::latest(&mut self.ring.pages, &mut buffer).await? {
             self.ring.cursor = Some(Cursor::after(self.ring.pages.layout, page));
             return Ok(Some(state));
@@ -96,7 +99,7 @@ impl<F: NorFlash> Storage<F> {
         self.append(state, ERASURES_ASSUMED).await.map(drop)
     }
 
-    /// Saves a state, and returns how many of its size pages of so many `erasures` last for.
+    /// Saves a state. Returns how many states of this size the flash lasts for, if each page can be erased `erasures` times.
     pub(crate) async fn append(&mut self, state: &State, erasures: u32) -> Result<Endurance, StorageError<F::Error>> {
         if !self.ring.cursor.as_ref().is_some_and(Cursor::is_usable) {
             self.load().await?;

@@ -19,7 +19,8 @@ use crate::log;
 /// The time without a frame after which the chip is reset. A cluster sends heartbeats or pre-votes more often.
 const SILENCE_MAX: Duration = Duration::from_secs(10);
 
-/// The same after a reset. A switch with classic spanning tree blocks a port for up to 50 s after its link comes up.
+/// The time without a frame after which the chip is reset, if none has arrived since the last reset. A switch with classic
+/// spanning tree blocks a port for up to 50 s after its link comes up.
 const FIRST_SILENCE_MAX: Duration = Duration::from_secs(60);
 
 /// The time between two attempts to start a chip that does not answer, and the limit for each.

@@ -1,4 +1,7 @@
 //! The sites, feeds and rules of the database, as this node knows them. It also declares those of its own file.
+//!
+//! A *definition* is a site, a feed or a rule. A *source* is the configuration file of a web node or a scraper. To *declare*
+//! a source is to store its definitions in the database. A web node declares its source when it leads.
 
 mod defined;
 mod replica;

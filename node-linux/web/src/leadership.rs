@@ -3,6 +3,9 @@
 //! A node that wins a term raises the fence to that term, and retries until the database accepts it. Only then is the
 //! node promoted, and only then it writes. The promotion ends at once when the node loses the election or its lease, or
 //! when the database reports that the fence has moved on.
+//!
+//! The *fence* is a row in the database with the term and the id of the latest leader. A write carries its leader's *token*,
+//! the same two numbers, and is refused if the fence has others. So a replaced leader cannot write.
 
 mod announce;
 pub(crate) mod mail;
@@ -82,7 +85,8 @@ pub struct PromotionConfig {
 pub struct LeadershipHandle {
     /// The election, as the task that promotes this node sees it.
     pub election: watch::Receiver<Status>,
-    /// Is read in the place of `election`, where that is a copy which may be late.
+    /// The source of the election's status, if `election` is only a copy that may be late. It is then read instead of
+    /// `election`.
     pub original: Option<Arc<dyn StatusSource>>,
     /// The leader at the fence, as this node last saw it.
     pub fence: watch::Receiver<Option<Leader>>,

@@ -60,7 +60,8 @@ pub(crate) async fn unless_away<T>(
     within(OUTAGE_WAIT, reading).await.map_err(|late| web.health.error_of(DATABASE).unwrap_or(late))
 }
 
-/// Returns a summary of the last second, or else the last known one. A slow reading goes on for later pages.
+/// Returns a summary that is at most a second old. If reading the problems takes too long, it returns the last known summary,
+/// and the reading goes on for later pages.
 pub(crate) async fn summary(web: &WebState) -> ProblemSummary {
     if web.recent_problems.claim_reading() {
         let web = web.clone();

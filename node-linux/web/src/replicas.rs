@@ -1,4 +1,7 @@
 //! Keeps the leader's [`Roster`], and the list of replicas in the database.
+//!
+//! A *replica* is a manager or a scraper. The roster, in memory, has the times at which the leader has heard each. A replica
+//! that is stopped on purpose says *goodbye*, so that it does not count as lost.
 
 use std::sync::{Arc, Mutex, PoisonError};
 

@@ -28,7 +28,8 @@ impl RunWriter<'_> {
         let Self { database, alerting, defined, fence } = self;
         let word = |notice, product: &_, others: &_| alerting.notices().product_health(notice, product, others);
 
-        // Unread items are compared with the result before. So such a message begins a new transaction.
+        // The unread items of a result are compared with the site's previous result, which must be stored by then. So a
+        // message with unread items begins a new transaction.
         let mut gone = 0;
         let parts: Vec<_> = messages.chunk_by(|_, next| result_with_unread_items(next).is_none()).collect();
         for part in parts {
@@ -77,17 +78,20 @@ impl RunWriter<'_> {
         messages.iter().map(report).collect()
     }
 
-    /// Reports the watched items, and those of start pages, that a run is the first not to read. The keys make a repeated
-    /// message harmless.
+    /// Reports the watched items, and the items of start pages, that this run has failed to read and the run before has not.
+    ///
+    /// A repeated message causes no second notice, because each notice has a key.
     async fn report_unread(&self, site: &str, started_at_ms: i64, result: &RunResult) -> Result<(), DatabaseError> {
         let Self { database, alerting, fence, .. } = self;
         let before = database.site_runs(site).await?.unwrap_or_default();
+        // This result, or that of a later run, is stored already. The new state is discarded, so its time can be 0.
         if before.finished(started_at_ms, result, 0).is_none() {
             return Ok(());
         }
         let unread = before.newly_unread(result);
         let mut by_recipient: BTreeMap<String, (Recipients, Vec<String>)> = BTreeMap::new();
         for item in unread.iter().filter(|item| item.is_start) {
+            // The empty name stands for the usual recipients.
             by_recipient.entry(String::new()).or_default().1.push(item.id.clone());
         }
         for watch in database.watches_of(&unread.iter().map(|item| item.id.as_str()).collect::<Vec<_>>()).await? {

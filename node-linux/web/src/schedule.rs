@@ -1,4 +1,8 @@
 //! Keeps the leader's [`Schedule`] in step with the definitions, and saves it in the database.
+//!
+//! Scrapers *poll* the leader for work. A *grant* in the response lets a scraper start one run of a site. A *source* is a
+//! scraper whose configuration file declares sites. It is *silent* if it has left, or has not polled for so long that it
+//! counts as dead.
 
 mod cadences;
 mod unstored;
@@ -182,7 +186,8 @@ impl Scheduler {
         for grant in grants {
             grant.settings = api_site(defined, grant).map(|site| serde_json::json!(site.settings));
             grant.product = products.remove(&grant.site.name);
-            // Only a sole writer has no successor that must know the schedule.
+            // A result that skips the queue waits in this node's memory, with its schedule. Only the sole writer of a
+            // database may allow that, because it has no successor that must know the schedule.
             let may_skip_queue = self.database.is_sole_writer() && grant.product.is_some();
             grant.routine = routines.remove(&grant.site.name).map(|routine| Routine { may_skip_queue, ..routine });
         }
@@ -243,6 +248,8 @@ impl Loaded {
 }
 
 /// Returns the sites whose grants may be routine ones, each with the start of its previous run.
+///
+/// A routine run repeats the previous run of the same scraper. It gets its baseline with the grant: see `Routine`.
 fn repeated_runs(schedule: &mut Schedule, defined: &Defined, scraper: &str, grants: &[Grant]) -> Vec<(SiteRef, i64)> {
     let repeated = |grant: &Grant| {
         let previous_start_ms = schedule.take_previous_start(scraper, grant)?;

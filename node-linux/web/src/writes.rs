@@ -1,4 +1,7 @@
 //! Watches the results of the leader's writes, and makes the trials. [`WriteHealth`] decides what they mean.
+//!
+//! A *trial* stores an item of the leader's own, and rolls that back. It tells a database that refuses every write from a
+//! write whose content is bad.
 
 use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
@@ -43,7 +46,9 @@ impl Writes {
         Self { database, health, state: Arc::default(), has_failed: Arc::default() }
     }
 
-    /// Runs a write, and notes its result. A refusal of its content stands only if another item would not be refused too.
+    /// Runs a write, and notes its result.
+    ///
+    /// If the database refuses the content, and refuses the item of a trial too, the error becomes `Unavailable`.
     pub(crate) async fn observe<T>(
         &self,
         kind: WriteKind,
@@ -104,7 +109,8 @@ impl Writes {
     async fn make_trial(&self, token: &Token, scope: TrialScope) {
         let result = match Box::pin(self.database.trial_write(token, scope)).await {
             Err(error @ DatabaseError::Unavailable(_)) => Err(error.to_string()),
-            // A constraint of the owner may refuse just the trial's item. As an obstacle, that would excuse every bad message.
+            // A constraint that the database's owner has added may refuse just the trial's item. If that counted as a failed
+            // trial, no bad message would ever be blamed.
             Ok(()) | Err(DatabaseError::Invalid(_)) => Ok(()),
             // The promotion's own task deals with the fence.
             Err(_) => return,

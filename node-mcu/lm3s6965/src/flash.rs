@@ -20,7 +20,7 @@ const PAGE_SIZE: usize = 1024;
 const WORD_SIZE: usize = 4;
 const ERASED: u8 = 0xff;
 
-/// The name of a file, and the host's command that syncs it. Semihosting has no such call.
+/// The name of a file, and the host's command that syncs it. Semihosting has no call that syncs a file.
 pub(crate) struct Name(&'static CStr, &'static CStr);
 
 pub(crate) const STATE: Name = Name(c"board.flash", c"sync board.flash");

@@ -34,8 +34,12 @@ struct Items {
 
 /// Returns the latest state and its page.
 ///
-/// The library keeps the page after the latest state empty. A loss of power can leave several such pages or none. Then
-/// the state decides that has made the most progress, and at last the page that was begun last.
+/// The last item of each page is a candidate. These criteria decide, in this order:
+///
+/// 1. The next page is empty, as the library keeps it after the latest state. A loss of power can leave several such pages or
+///    none.
+/// 2. The state has made the most progress: by its boot, its term, its vote, and the version of its document.
+/// 3. The page was begun last: it is neither full nor damaged, and has the fewest items.
 pub(crate) async fn latest<F: NorFlash>(
     pages: &mut Pages<F>,
     buffer: &mut Buffer<RECORD_SIZE>,

@@ -45,7 +45,8 @@ impl<'d> EventLoop<'d> {
         seed: u64,
     ) -> Result<Self, StartError> {
         log::info!("{} starts in {} after {}", config.id, state.term(), state.boot());
-        // Zeros pass, because the tests of released programs use them.
+        // Refuse a key, or the salt of a new node, that was read from erased flash. A key or salt of zeros is accepted,
+        // because the tests of released programs use those.
         if config.keys.has_key_of(ERASED) || state.boot() == Boot(0) && state.salt() == [ERASED; 8] {
             return Err(StartError::Erased);
         }
@@ -95,6 +96,7 @@ impl<'d> EventLoop<'d> {
                 board.feed_watchdog();
             }
             self.update_addresses();
+            // Tell the node if another save has failed since the last turn.
             if self.shared.failed_saves.replace(saver.failures()) < saver.failures() {
                 self.shared.node.borrow_mut().handle_save_failed(now());
             }
@@ -164,7 +166,8 @@ impl<'d> EventLoop<'d> {
         let Err(error) = result else { return };
         self.refusals.log(error);
 
-        // Only a datagram in the name of a peer gets this error.
+        // Only a datagram in the name of a peer gets this error. Its source may be the only hint at that peer's address: see
+        // the head of `network/transport.rs`.
         if error == DatagramError::Session
             && let Ok(envelope) = Envelope::read(datagram)
         {

@@ -1,4 +1,9 @@
 //! The state that a runner shares with its handles: the node, and who uses its lease.
+//!
+//! The work may load a hardware timer with `Lease::remaining`. Two things follow from each such call:
+//!
+//! - The lease is not released before that time, unless the work returns without an error. This is `work_deadline`.
+//! - If the next call comes after that time, the timer has run out in between, which raises an alarm. This is `timer_end`.
 
 use core::{
     cell::{Cell, RefCell},
@@ -38,8 +43,10 @@ pub(super) struct Shared {
     /// Wakes the runner after a command.
     pub(super) needs_poll: Signal<NoopRawMutex, ()>,
     work_deadline: Cell<WorkDeadline>,
-    /// The end of the time that the running work has learned last, and whether it has asked again too late.
+    /// When the time ends that `Lease::remaining` has last returned to the running work; `Instant::MAX` before its first
+    /// call.
     timer_end: Cell<Instant>,
+    /// Whether the work has asked again only after `timer_end`, and the runner has not taken that yet.
     has_timer_run_out: Cell<bool>,
     /// Counts the runs of work that have failed or were dropped.
     pub(super) failed_runs: Cell<u32>,
@@ -97,7 +104,8 @@ impl Shared {
         Ok(())
     }
 
-    /// Records that the work has learned the rest of its lease. It has begun after `failed_runs` failures.
+    /// Records that the work has learned the rest of its lease. `failed_runs` is the count of failed runs when that work
+    /// began.
     pub(super) fn tell(&self, remaining: Duration, failed_runs: u32) {
         if self.timer_end.replace(now() + remaining) < now() {
             self.has_timer_run_out.set(true);
@@ -115,7 +123,8 @@ impl Shared {
         let until = now() + patience;
         self.fed_until.set(Some(until));
 
-        // A runner that is woken at every poll would never yield.
+        // A runner that is woken at every poll would never yield. So it is woken only if it would otherwise sleep past the
+        // new deadline.
         let node = self.node.borrow();
         let supervisor = node.supervisor();
         if !supervisor.is_watchdog_expired() && until < supervisor.next_update() {

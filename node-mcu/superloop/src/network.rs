@@ -8,7 +8,7 @@ use smoltcp::{
 };
 use symphony_raft::Instant;
 
-/// A flood of other frames must not stop the control loop.
+/// Most frames that one call of `receive` processes. A flood of other frames must not stop the control loop.
 const FRAMES_PER_CALL: usize = 32;
 
 /// Datagrams from and to all members. No call waits.

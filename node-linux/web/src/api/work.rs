@@ -27,7 +27,7 @@ use super::{
 };
 use crate::{WebState, definitions::Defined};
 
-/// Items that are read at once. Each may have 256 KiB.
+/// Number of items that one query reads. Each item may have 256 KiB.
 const ITEMS_AT_ONCE: usize = 100;
 
 pub(crate) fn routes() -> Routes<WebState> {
@@ -52,7 +52,7 @@ async fn handle(
     }
     let response = Box::pin(respond(&web, &fence, request)).await;
     if matches!(response, Err(DatabaseError::Unavailable(_))) {
-        // The database may come back from a backup.
+        // The database may come back from a backup, which the schedule in memory would not fit. So it is read again.
         web.scheduler.forget().await;
     }
     response.map(Json).map_err(|error| failure::write_failed(&web, &fence, &error))
@@ -115,7 +115,10 @@ fn with_present_name(defined: &Defined, site: SiteRef) -> SiteRef {
     SiteRef { name: defined.site(&site.id).map_or(site.name, |it| it.name.clone()), ..site }
 }
 
-/// Returns a page of a run's baseline. The first one waits until the start of the run is stored.
+/// Returns a page of a run's baseline: the stored items that the scraper compares its findings with.
+///
+/// The first page is given only when the start of the run has passed the queue and is stored. Until then the answer is
+/// `Waiting`, or `StartAfter` if the start is too early to count as the latest run.
 async fn baseline(
     database: &Store,
     site: &SiteRef,

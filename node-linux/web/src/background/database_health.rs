@@ -1,4 +1,6 @@
 //! Checks the database for the readiness of a web node. A follower must be able to read, and the leader to commit.
+//!
+//! The leader proves that it can commit by renewing the *pulse*, a random value in the database.
 
 use std::time::Duration;
 
@@ -63,7 +65,7 @@ async fn check_regularly(web: &WebState, dependency: &Dependency) {
     loop {
         ticks.tick().await;
         let obstacle = web.database.why_unwritable().await;
-        // Another node would meet the same damage.
+        // A damaged database counts as reached. Another node would meet the same damage, so a hand-over would not help.
         web.reaches_database.send_replace(matches!(obstacle, Ok(None)) || web.database.damage().is_some());
 
         let leadership = web.leadership.current();
@@ -108,7 +110,8 @@ pub(crate) fn down_since_ms(health: &Health) -> i64 {
 #[derive(Default)]
 struct Pulse {
     committed_at: Option<Instant>,
-    /// Whether the latest attempt took too long. Once is no failure, because a large file may have been ahead of it.
+    /// Whether the latest attempt took too long. One late attempt is no failure, because it may have waited for the write of
+    /// a large file.
     was_late: bool,
 }
 

@@ -17,14 +17,14 @@ use symphony_store::DatabaseError;
 use super::as_over_http;
 use crate::{WebState, leader::task::LeaderTask, leadership::mail::LeaderMail};
 
-/// Time between two looks at the history.
+/// Time between two searches in the history of leaders.
 const EVERY: Duration = Duration::from_secs(1);
-/// Number of looks in each term. A leader that has handed over announces its reason only afterwards.
+/// Most searches in each term. One is not enough, because a leader that has handed over announces its reason only afterwards.
 const LOOKS_MAX: u32 = 10;
 
 /// Runs until dropped. `mails` is the setting that the promotion has.
 pub(crate) async fn report(web: WebState, cluster: Cluster, mails: LeaderMails) {
-    // A leader without a predecessor has had no failover.
+    // Assume a predecessor. Without one there was no failover, and the search below finds nothing to report.
     let has_predecessor = true;
     if LeaderMail::decide(mails, has_predecessor) != LeaderMail::AfterFailover {
         return;

@@ -3,6 +3,9 @@
 //! Such a node is *reluctant*: the election prefers the others, and keeps it as leader only if all are reluctant. Nodes
 //! notice the start and the end of an outage some seconds apart. That must move no leadership, so the leader is the last
 //! to become reluctant and the first to stop.
+//!
+//! For example, all nodes lose the database at about 0 s. The followers are reluctant at once, and the leader from 10 s on.
+//! When the database is back at 60 s, the leader stops being reluctant at once, and the followers at about 70 s.
 
 use std::time::Duration;
 
@@ -11,7 +14,8 @@ use tokio::time::Instant;
 
 use crate::WebState;
 
-/// Time by which the leader differs from its followers. It is longer than two checks with their timeouts.
+/// Time by which the leader becomes reluctant later than its followers, and stops earlier. It is longer than two checks with
+/// their timeouts.
 const MARGIN: Duration = Duration::from_secs(10);
 
 /// Tells the election whether this node is reluctant, until dropped.

@@ -1,8 +1,9 @@
-//! Raises an alarm on a follower that could not continue its leader's work, because it has another database or a
-//! read-only one.
+//! Raises an alarm on a follower that could not continue its leader's work, because it has another database or a read-only
+//! one.
 //!
-//! The follower compares the [pulse](Store::pulse) in its database with the one that the leader reads. If the
-//! leader does not tell, the follower must at least find that leader at the fence.
+//! The follower compares the [pulse](Store::pulse) in its database, a random value that the leader keeps renewing, with the
+//! pulse that the leader reports over HTTP. If the leader cannot be asked or reports none, the fence in the follower's
+//! database must at least name that leader and its term.
 
 use std::{collections::BTreeSet, net::IpAddr, time::Duration};
 
@@ -23,7 +24,7 @@ const COMPARE_EVERY: Duration = Duration::from_secs(10);
 const REPEAT_AFTER: Duration = Duration::from_secs(1);
 /// Differences of the pulse in a row that raise the alarm. One can come from a failover of the database.
 const PULSE_DIFFERENCES_MIN: u32 = 3;
-/// The same for the fence, which a new leader may need many seconds to raise.
+/// Differences of the fence in a row that raise the alarm. A new leader may need many seconds to raise the fence.
 const FENCE_DIFFERENCES_MIN: u32 = 15;
 /// Longest wait for the leader.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(5);
@@ -100,6 +101,7 @@ async fn compare(web: &WebState, cluster: &Cluster, client: &WebClient) -> Optio
     }
     let before = database.pulse().await.ok()?;
     if let Some(pulse) = pulse_of(leader, leadership.leader_url.as_deref(), cluster, client).await {
+        // The leader may have renewed the pulse meanwhile, so the value after the request counts too.
         if pulse == before || pulse == database.pulse().await.ok()? {
             return Some(Comparison::Same);
         }

@@ -43,7 +43,7 @@ pub(crate) struct Defined {
     present_names: Arc<HashMap<String, String>>,
     /// Why feeds and rules cannot be used.
     faults: BTreeMap<Kind, Vec<String>>,
-    /// The kinds whose rows have changed since they were compiled. For sites, these are the names.
+    /// The kinds whose rows have changed since they were compiled. Sites are listed only if a rename has changed their names.
     stale: HashSet<Kind>,
 }
 
@@ -73,7 +73,7 @@ pub(crate) struct DefinedSite {
 pub(crate) struct Feeds {
     all: Vec<FeedSettings>,
     paused: HashSet<String>,
-    /// The names of those that no file declares.
+    /// The names of the feeds that no configuration file declares.
     from_api: HashSet<String>,
 }
 
@@ -184,7 +184,8 @@ impl Defined {
         self.rows_of(Kind::Rule).next().is_some()
     }
 
-    /// Says where files disagree, and what cannot be used. The files of `silent` sources do not matter.
+    /// Says where configuration files disagree, and what cannot be used. `silent` has the ids of the scrapers that have left
+    /// or stopped polling; their files do not matter.
     pub(crate) fn disagreements<'a>(&'a self, silent: &'a [String]) -> impl Iterator<Item = String> + 'a {
         let nodes: Vec<_> = self.nodes.keys().cloned().collect();
         let of_files = self.rows.values().filter_map(move |row| row.disagreement(&nodes, silent));
@@ -235,6 +236,7 @@ impl Defined {
         }
         if stale.contains(&Kind::Feed) {
             let mut rows: Vec<_> = self.rows_of(Kind::Feed).collect();
+            // `false` sorts first, so the feeds from the API come before those of configuration files.
             rows.sort_by_key(|row| (!row.declarations.is_empty(), row.place));
             let paused = rows.iter().filter(|row| row.state == State::Paused).map(|row| row.name.clone()).collect();
             let from_api = rows.iter().filter(|row| row.declarations.is_empty()).map(|row| row.name.clone()).collect();
@@ -302,7 +304,7 @@ impl Defined {
             let claim = rule.claim(table, |name| self.present_name(name) == site);
             claims.extend(claim.map(|claim| (claim, site, &rule.id)));
         }
-        // The last entry of a site stays in the map.
+        // A site owns only one rule. The strongest claim sorts last, and so replaces the weaker ones in the map.
         claims.sort_unstable();
         claims.into_iter().map(|(_, site, id)| (site.to_owned(), id.clone())).collect()
     }

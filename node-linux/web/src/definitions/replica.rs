@@ -1,4 +1,8 @@
 //! Keeps a copy of the definitions up to date, by reading the rows that have changed.
+//!
+//! Each change gives its row a higher *revision*, so a refresh reads only the rows above the last revision that it knows.
+//! Each row also has a *mark*, a number. The exclusive or of all marks is the *checksum*. The database's *head* has the
+//! latest revision, the checksum and the term. The copy is complete when its checksum equals that of the head.
 
 use std::{collections::HashMap, sync::Arc};
 
@@ -19,7 +23,7 @@ pub(crate) struct Replica {
     term: u64,
     /// The highest revision that was read.
     revision: i64,
-    /// Each row's share of the checksum.
+    /// The mark of each row, by its kind and id.
     marks: HashMap<(Kind, String), i64>,
     checksum: i64,
 }
@@ -53,6 +57,7 @@ impl Replica {
             }
             // Either a row has changed again meanwhile, or the copy has rows that the database has lost.
             let latest = database.definition_head().await?;
+            // An unchanged head rules out the first cause, so everything is read again.
             if std::mem::replace(&mut head, latest) == latest {
                 *self = Self::default();
             }
@@ -65,6 +70,7 @@ impl Replica {
             let rows = database.revised_definitions(self.revision, last).await?;
             self.revision = rows.last().map_or(last, |row| row.revision);
             for Revised { mark, definition, .. } in rows {
+                // Add the row's new mark to the checksum, and cancel its previous one.
                 self.checksum ^= mark ^ self.marks.insert((definition.kind, definition.id.clone()), mark).unwrap_or(0);
                 // This copies the definitions only if somebody still uses them.
                 Arc::make_mut(&mut self.defined).apply(definition);

@@ -1,4 +1,10 @@
 //! Watches the database's clock on the leader, and lets deadlines and retention follow its steps.
+//!
+//! A *step* is a jump of that clock, for example when somebody sets it. The leader reads the clock every second, and compares
+//! its progress with the monotonic clock of this machine. If the database's clock has advanced by an hour within 4 s, it has
+//! stepped. Differences of up to 5 s are ignored.
+//!
+//! A new leader has no reading of its own. It compares with the last reading that its predecessor has saved in the database.
 
 use std::{sync::atomic::Ordering, time::Duration};
 
@@ -43,6 +49,7 @@ async fn check(web: &WebState, token: &Token, saved: &mut Option<Reading>) -> Re
     let received_at = Instant::now();
 
     let step = if let Some(earlier) = saved.as_ref().filter(|earlier| earlier.term == token.term) {
+        // The least and the most time that can have passed between the two readings.
         let elapsed = requested_at - earlier.received_at..=received_at - earlier.requested_at;
         let step = ClockStep::between(earlier.at_ms, at_ms, elapsed);
         if step.is_none() && earlier.received_at.elapsed() < SAVE_EVERY {

@@ -1,6 +1,9 @@
 //! Searches the present items for values that the limits of rules cannot judge.
 //!
 //! It reads the items and not their changes, so it also finds a value that is older than its rule.
+//!
+//! For example, a rule has the limit `temperature above 30`, and an item has a text in that field that is no number. The
+//! limit is then *muted*: it cannot fire for that item.
 
 use std::{
     collections::{BTreeSet, HashMap},

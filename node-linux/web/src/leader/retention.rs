@@ -52,7 +52,7 @@ pub(crate) async fn summarize(web: WebState) {
     }
 }
 
-/// Repeats a step until it returns false, with pauses of the same length for other writes.
+/// Repeats a step until it returns false. After each step, it pauses for as long as the step took, to let other writes in.
 pub(crate) async fn in_steps<S: Future<Output = Result<bool, DatabaseError>>>(
     step: impl Fn() -> S,
 ) -> Result<(), DatabaseError> {
@@ -65,7 +65,7 @@ pub(crate) async fn in_steps<S: Future<Output = Result<bool, DatabaseError>>>(
     }
 }
 
-/// Deletes in steps, with pauses of the same length for other writes.
+/// Deletes in steps. After each step, it pauses for as long as the step took, to let other writes in.
 async fn delete_expired(web: &WebState, token: &Token) -> Result<(), DatabaseError> {
     let clock = web.database.clock().await?;
     check_clock(clock.read_at_ms)?;

@@ -10,8 +10,9 @@ use tokio::time::Instant;
 use super::task::LeaderTask;
 use crate::{WebState, watchlist};
 
-/// Time between the task's cycles, and between its searches for lost and overdue checks.
+/// Time between the task's cycles.
 const EVERY: Duration = Duration::from_secs(1);
+/// Time between two searches for lost and overdue checks.
 const SEARCH_EVERY: Duration = Duration::from_secs(60);
 
 /// A notice that has not left within this time has met a server that is out of reach.
@@ -60,7 +61,9 @@ async fn create_rows(web: &WebState, token: &Token) -> Result<(), DatabaseError>
     web.database.edit_products(token, &edits).await
 }
 
-/// Repeats the checks that were already open at the search `before`. No scraper learns of a result that the queue has
+/// Repeats the checks that were already open at the previous search, and so are in `before`. Returns the other open checks.
+///
+/// Their results count as lost. The leader must notice that, because no scraper learns of a result that the queue has
 /// confirmed and then lost.
 async fn repeat_lost_checks(web: &WebState, token: &Token, before: &OpenChecks) -> Result<OpenChecks, DatabaseError> {
     let defined = web.definitions.current().await?;
@@ -87,6 +90,7 @@ async fn report_overdue(web: &WebState, token: &Token, count_before: usize) -> R
     let presence = if overdue.is_empty() {
         Presence::Absent
     } else if (1..=overdue.len()).contains(&count_before) {
+        // Products were overdue at the previous search too, and have not become fewer.
         Presence::Present
     } else {
         // The products are newly overdue, or become fewer, as they do after the machine was off.

@@ -18,6 +18,7 @@ pub(super) async fn stuck_notices(web: &WebState) -> Result<Vec<ProblemEntry>, D
     let mut stuck = web.database.stuck_notices(UNTRIED_MAX).await?;
     let lacks_server = lacks_mail_server(web).await?;
     if lacks_server {
+        // Without a mail server, a waiting mail is stuck from its first moment.
         let waiting = web.database.stuck_notices(Duration::ZERO).await?;
         stuck.retain(|notices| !notices.is_mail);
         stuck.extend(waiting.into_iter().filter(|notices| notices.is_mail));

@@ -9,13 +9,14 @@ use symphony_pipeline::{
 use super::entry::{ProblemDetail, ProblemEntry, ProblemKind};
 use crate::{WebState, background::database_health};
 
-/// Returns the faults of members, servers and certificates. `database_error` is why this node cannot read the others.
+/// Returns the faults of members, servers and certificates. `database_error` is why this node cannot read the other problems
+/// from the database.
 pub(super) fn read(web: &WebState, database_error: Option<String>) -> Vec<ProblemEntry> {
     let mut faults = web.faults.borrow().clone();
     // Dead letters have entries of their own, which come from the database.
     faults.retain(|fault| fault.subject != Subject::Letters);
 
-    // The list must not be empty until a manager has noticed.
+    // A manager reports the fault of the database only after a while. Until then, this node's own error stands in for it.
     if let Some(error) = database_error
         && faults.iter().all(|fault| fault.subject != Subject::Database)
     {
@@ -31,7 +32,8 @@ pub(crate) fn faults_beside_stages(web: &WebState) -> Vec<ProblemEntry> {
     faults.iter().filter(|fault| is_beside_stages(fault.subject)).cloned().map(entry).collect()
 }
 
-/// Leaves one entry for a failing mail server. That of its unsent mails takes the place of the fault, and gets its start.
+/// Leaves one entry for a failing mail server. The entry of the unsent mails replaces that of the fault, and gets the time at
+/// which the fault began.
 pub(super) fn merge_mail_server(faults: &mut Vec<ProblemEntry>, stored: &mut [ProblemEntry]) {
     let Some(unsent) = stored.iter_mut().find(|entry| entry.is_of_mail_server()) else { return };
     unsent.since_ms = faults.iter().find(|fault| fault.is_of_mail_server()).and_then(|fault| fault.since_ms);

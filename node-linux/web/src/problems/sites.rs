@@ -40,6 +40,7 @@ pub(super) async fn read(database: &Store, defined: &Defined) -> Result<Vec<Prob
 
 fn whole_site(site: &DefinedSite, health: SourceHealth, last_run: Option<&RunResult>) -> Option<ProblemEntry> {
     if health.word() == Health::Unreadable {
+        // `false` sorts first, so this is the first finding that is `broken`, or else the first of all.
         let gravest = last_run?.findings.iter().min_by_key(|finding| !finding.broken);
         let reason = gravest.map_or("its pages fail", |finding| finding.text.trim_end_matches('.'));
         return Some(entry(site, format!("The shop cannot be read: {reason}."), UNREADABLE_REMEDY));

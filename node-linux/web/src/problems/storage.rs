@@ -65,8 +65,10 @@ struct Share {
     since_ms: Option<i64>,
 }
 
-/// Divides the letters among the causes that the managers have found. `total` is some seconds newer than their counts,
-/// so the latest cause gets the difference.
+/// Divides the dead letters among the causes that the managers have found.
+///
+/// `total` is some seconds newer than the managers' counts, so the latest cause gets the difference. With counts of 3 and 4
+/// and a total of 9, the shares are 3 and 6.
 fn share_by_cause(total: u64, faults: &[Fault]) -> Vec<Share> {
     let mut left = total;
     let mut shares = Vec::new();

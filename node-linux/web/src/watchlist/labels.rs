@@ -40,6 +40,7 @@ impl Labels {
 
     pub(crate) fn apply_to_changes(&self, changes: &mut [Change]) {
         for Change { site, values, .. } in changes {
+            // A change of the title must show the shop's new title, so the user's own title does not replace it.
             if values.old_title.is_some() {
                 self.apply_to_site(site);
             } else {

@@ -23,7 +23,8 @@ pub(crate) struct ViewCache(Arc<Mutex<Cached>>);
 
 #[derive(Default)]
 struct Cached {
-    /// The sites and rules from which the views were made.
+    /// The sites and rules from which the views were made. Only the address is compared; the `Weak` keeps it from being
+    /// reused.
     defined: Weak<Defined>,
     /// By the names of the products.
     entries: HashMap<String, Entry>,

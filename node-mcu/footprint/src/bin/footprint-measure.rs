@@ -121,6 +121,7 @@ fn receive(receiver: &mut Node<PEERS_MAX>, now: Instant, datagram: &mut [u8], me
 /// Runs the nodes until all of them know a leader other than `before`.
 fn elect(nodes: &mut Nodes, mut now: Instant, before: Option<NodeId>, meter: &mut Meter) -> Instant {
     while nodes.iter().any(|node| node.leader().is_none() || node.leader() == before) {
+        // Each node runs twice, so that it also answers what the later nodes have sent.
         let waits = [0, 1, 2, 0, 1, 2].map(|sender| run(nodes, sender, now, meter));
         now += waits.into_iter().min().unwrap_or(Duration::MAX);
     }

@@ -1,4 +1,8 @@
 //! Compares a checked list with what its feed has stored.
+//!
+//! A present item that the list lacks is *unlisted*. It is a *leftover* if the previous list has lacked it too: earlier
+//! releases marked no item as gone while a row lacked its key. A leftover is marked as gone, but does not count as missing
+//! from this list.
 
 use symphony_feed::CheckedList;
 use symphony_model::{
@@ -42,7 +46,8 @@ pub(super) async fn last_list(
     Ok((last, memory))
 }
 
-/// Compares the rows of a list with the present items. In a feed that may have leftovers, the `former` list tells them.
+/// Compares the rows of a list with the present items. `former` is given for a feed that may have leftovers: an item that
+/// this previous list lacks too is one.
 pub(super) async fn items(
     database: &Store,
     list: &PriceList,
@@ -56,7 +61,8 @@ pub(super) async fn items(
     let mut items = ItemComparison::new(sample, database.present_summaries(&ids, &details).await?, last);
 
     let (present, mut unlisted) = unlisted_items(database, list, checked).await?;
-    // Under another key, all items would look like leftovers.
+    // If the feed's key columns have changed, so have all ids, and all items would look like leftovers. So leftovers are
+    // recognised only if more than half of the list's items are present already.
     let has_same_ids = 2 * (present - unlisted.len() as u64) > list.report.items;
     let former = former.filter(|former| has_same_ids && !matches!(former, FormerList::UnknownWithLeftovers));
     let mut gone = Missing::default();
@@ -75,7 +81,8 @@ pub(super) async fn items(
     Ok(Compared { effect: items.effect(present), items, gone })
 }
 
-/// Returns the number of the present items, and those whose key no row has. A list of changes lacks none.
+/// Returns the number of the present items, and the ids of the unlisted ones. A list with `changes_only` has no unlisted
+/// items.
 async fn unlisted_items(
     database: &Store,
     list: &PriceList,

@@ -15,10 +15,12 @@ use symphony_store::{DatabaseError, Store};
 
 use crate::stored_file;
 
-/// Attempts after which a list is read without the former one, which may be what ends the leaders.
+/// Unfinished attempts after which a list is read without the former list. Reading the former list may be what kills the
+/// leaders, for example by using up their memory.
 const ATTEMPTS_MAX: i64 = 2;
 
-/// Returns what is known of the `last` list before `list`; none if this version has read it.
+/// Returns what is known of `last`, the list that was stored before `list`. Returns none if the present reader has read
+/// `last`.
 ///
 /// Gives `last` its outline and its columns of numbers, if it lacks them.
 pub(super) async fn read(

@@ -1,4 +1,11 @@
 //! One price list: checks all of it, and then stores its items in steps.
+//!
+//! 1. The whole list is read and checked. If it cannot be read, it is *refused*.
+//! 2. It is compared with the present items of its feed, and judged. If it needs a person's decision, it is *held*.
+//! 3. Its items are stored in *steps* of one transaction each. The items that it lacks are marked as gone in the last steps.
+//!
+//! A list that is refused, held or outdated is *set aside*: none of its items is stored. A list is *begun* once its first
+//! step is stored. If its leader dies then, the next leader reads it again, and continues without judging it a second time.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -21,7 +28,7 @@ use super::{
 };
 use crate::{WebState, alerting::Alerting, definitions::Definitions, stored_file};
 
-/// Attempts to read a list. One that needs more memory than the node has must not end one leader after the other.
+/// Most attempts to read a list. A list that needs more memory than a node has must not kill one leader after the other.
 const READ_ATTEMPTS_MAX: i64 = 3;
 
 const DAMAGED: &str = "the file is damaged: save and upload it again";
@@ -115,8 +122,11 @@ impl Import<'_> {
         }
         let now_ms = list.reading_time_ms(database.now_ms().await?);
         let content = stored_file::content(database, &list.sha256).await?;
+        // The count rises before the reading, and is reset after it. So it counts the readings that have never ended.
         database.count_list_attempts(token, list.id, list.attempts + 1).await?;
         let settings = list.settings.clone();
+        // The fingerprints of the stored items are loaded while another thread checks the list. It waits for them only when
+        // it needs them to find the changed rows.
         let (sender, stored) = oneshot::channel();
         let stored = || stored.blocking_recv().unwrap_or_default();
         let checking =
@@ -127,7 +137,7 @@ impl Import<'_> {
             if !list.settings.changes_only {
                 database.visit_fingerprints(&list.settings.name, |id, it| stored.add(&id, it)).await?;
             }
-            // A list may be refused before it is compared.
+            // The receiver is gone if the list was refused before it was compared.
             let _ = sender.send(stored);
             Ok::<_, DatabaseError>(())
         };

@@ -1,4 +1,8 @@
 //! Cuts the items of a list into transactions. Long ones are cheaper, but other writes wait for each.
+//!
+//! A thread reads the items, and sends them in *batches* of up to 500. A *step* is one transaction of 1 to 10 batches. The
+//! first step has one batch. Each later step has as many as would have fitted into 500 ms at the speed of the step before,
+//! but at most twice as many as that step. So if 4 batches took 400 ms, the next step has 5.
 
 use std::{ops::ControlFlow, time::Duration};
 
@@ -9,8 +13,9 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-/// Most items of a batch, and the size of their texts at which it is full.
+/// Most items of a batch.
 pub(super) const BATCH_ITEMS: usize = 500;
+/// The size of the items' texts at which a batch is full, in bytes.
 const BATCH_SIZE: usize = 128 * 1024;
 
 /// Most batches in one transaction. SQLite writes most pages of each index in every transaction: with 5, a list of
@@ -23,13 +28,15 @@ const STEP_SIZE: usize = BATCHES_MAX * BATCH_SIZE;
 /// The time that a transaction should not exceed.
 const STEP_TIME: Duration = Duration::from_millis(500);
 
-/// The same for some time after scraped items have come. Each may wait for two steps, because a manager sends one batch at
-/// a time.
+/// The time that a transaction should not exceed while scraped items come too. Such an item may wait for two steps, because a
+/// manager sends one batch at a time.
 const SHARED_STEP_TIME: Duration = Duration::from_millis(200);
+/// How long that shorter time applies after scraped items have come.
 const SHARED_FOR: Duration = Duration::from_secs(10);
 
-/// SQLite does not queue the writers of other processes. They try every 100 ms, and need such a gap now and then.
+/// A pause between two steps for the writers of other processes. SQLite does not queue them, and they try only every 100 ms.
 const GAP: Duration = Duration::from_millis(110);
+/// Time between two such pauses.
 const GAP_EVERY: Duration = Duration::from_millis(2000);
 
 /// Items that the reading thread sends at once.

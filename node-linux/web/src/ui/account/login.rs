@@ -38,8 +38,9 @@ use crate::{
     },
 };
 
-/// Lifetime of a session on a public server, and on a private one.
+/// Lifetime of a session on a public server.
 const LIFETIME: Duration = Duration::from_secs(8 * 3600);
+/// Lifetime of a session on a private server.
 const PRIVATE_LIFETIME: Duration = Duration::from_secs(30 * 24 * 3600);
 /// Lifetime of a session that the database could not note. Nothing can revoke it.
 const OUTAGE_LIFETIME: Duration = Duration::from_secs(3600);
@@ -156,6 +157,7 @@ pub(crate) async fn set_password(
     let web = &console.web;
     let begun = async {
         web.passwords.set(&web.database, &form.password, Some(&form.code)).await?;
+        // The form asks for a time zone while there are no general settings. If storing it fails, the user still logs in.
         if let Some((time_zone, fence)) = form.time_zone.clone().zip(web.leadership.current().promoted)
             && let Ok(general) = (General {
                 time_zone: Some(time_zone),
@@ -202,7 +204,8 @@ async fn check_invitation(console: &Console, code: &str) -> Result<(), Problem> 
 async fn begin(console: &Console, headers: &HeaderMap, proof: Proof, next: &str) -> Result<Response, Problem> {
     let web = &console.web;
     let lifetime = if web.config.api.private { PRIVATE_LIFETIME } else { LIFETIME };
-    // A private server asks the database about every cookie, so these need no mark.
+    // A revocable cookie counts only while the database has it. A private server asks the database about every cookie anyway,
+    // so its cookies need not be marked as revocable.
     let is_revocable = proof == Proof::Password && !web.config.api.private;
     let value = Session::begin(&web.bearer, lifetime, is_revocable).cookie_value();
     let needs_note = web.config.api.private || is_revocable;

@@ -126,6 +126,7 @@ pub(crate) async fn submit(Submitted(operator, data): Submitted) -> Response {
     let part = match data.get("action") {
         _ if channels::is_own(&data) => Part::Channels,
         "general" => Part::General,
+        // The button "Revoke" sends no `action`.
         "add_token" | "" => Part::Tokens,
         "password" => Part::Password,
         _ => Part::Mail,

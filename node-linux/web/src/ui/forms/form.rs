@@ -104,7 +104,8 @@ impl FormData {
     pub(crate) fn apply_to(&self, before: &Value, inputs: &[Input]) -> Map<String, Value> {
         let number = |text: &str| text.parse::<u64>().map_or_else(|_| text.into(), Value::from);
         let mut keys = before.as_object().cloned().unwrap_or_default();
-        // A text does not give every value back, such as a list with a comma in an element.
+        // Inputs that are as they were shown keep their value. Parsing their text could change it, for example if an element
+        // of a list has a comma.
         let shown = Self::from_settings(before, inputs);
         for &Input { key, control, .. } in inputs.iter().filter(|it| self.verbatim(it.key) != shown.verbatim(it.key)) {
             keys.remove(key);

@@ -47,8 +47,9 @@ use crate::{
     },
 };
 
-/// Largest response of the API, and largest text in a form with a file, in bytes.
+/// Largest response of the API, in bytes.
 const RESPONSE_SIZE_MAX: usize = 16 << 20;
+/// Largest text field in a form with a file, in bytes.
 const TEXT_SIZE_MAX: usize = 16 << 10;
 
 /// Most text fields in a form with a file. Ours have fewer than ten.
@@ -127,6 +128,7 @@ impl FromRequest<Console> for SubmittedFile {
         while let Ok(Some(mut part)) = form.next_field().await {
             let key = part.name().unwrap_or_default().to_owned();
             let name = part.file_name().map(str::to_owned);
+            // Check the field `csrf` before a file is read, so that a forged form takes neither the permit nor memory.
             if name.is_some() && permit.is_none() {
                 operator.check(&data).await?;
                 permit = FILES.acquire().await.ok();

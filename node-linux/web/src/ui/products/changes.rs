@@ -71,7 +71,7 @@ pub(crate) fn url(query: &ChangeQuery) -> String {
     list::url(PATH, parameters(query))
 }
 
-/// Returns a table of changes. That of one item names neither the item nor its site.
+/// Returns a table of changes. The page of one item passes false for both `shows_item` and `shows_site`.
 pub(crate) fn table(changes: &[Change], shows_item: bool, shows_site: bool, now_ms: i64) -> Markup {
     let shows_price = changes.iter().any(|change| change.values.price.is_some());
     html! {

@@ -191,7 +191,7 @@ impl Chart<'_> {
         };
         let lines: Vec<_> = self.others.lines.iter().map(|(_, steps)| shown(steps)).collect();
         let levels = shown(self.steps);
-        // Of equal prices, the latest is marked.
+        // A sold-out price is the lowest only if all prices are sold out. Of equal prices, the latest is marked.
         let low = levels.iter().rev().min_by_key(|level| (level.is_sold_out, level.micros))?;
         let high = levels.iter().max_by_key(|level| level.micros)?;
         let is_price = matches!(subject, Subject::Price);

@@ -31,7 +31,8 @@ const CHANGES_MAX: usize = 10_000;
 const NUMBERS_MAX: usize = 50;
 const CHARTS_MAX: usize = 4;
 
-/// The sizes that a chart draws as they are. It counts in millionths, so it draws others in a power of ten.
+/// The magnitudes that a chart draws as they are. A chart counts in millionths, so others are scaled by a power of ten:
+/// 0.00025 is drawn as 2.5 with the unit `× 10^-4`.
 const PLAIN_SIZES: std::ops::Range<f64> = 1e-2..1e12;
 
 /// The numbers of an item over time.
@@ -85,7 +86,8 @@ impl Numbers {
 
         let series = readings.into_iter().map(|(path, readings)| Series { path, steps: readings.into_steps(row) });
         let mut series: Vec<_> = series.collect();
-        // In a table, measurements come before the digits of the key.
+        // The columns of numbers of a list come first (`false` sorts first), before other fields with digits, such as its
+        // key.
         series.sort_by_key(|series| !columns.0.contains_key(&series.path));
         Ok(Self { series, is_cut: query.cursor.is_some() })
     }
@@ -153,7 +155,8 @@ impl Readings {
             Some((field, number)) => [Reading::new(field.old, number.old), Reading::new(field.new, number.new)],
             None => [unchanged.clone(), unchanged.clone()],
         };
-        // A row that has returned does not say which number it has had before.
+        // The change of a row that has returned does not tell its number. So the later changes that have no number get this
+        // one.
         for later in
             self.moves.iter_mut().rev().take_while(|later| new.is_some() && later.old.is_none() && later.new.is_none())
         {

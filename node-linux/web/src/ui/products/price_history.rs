@@ -1,4 +1,8 @@
 //! The prices that an item has had.
+//!
+//! A history is a list of *steps*: from its time on, the item had a price, had none, or was gone. The steps are derived from
+//! the item's changes, from the latest to the first. One change from €10 to €8 gives two steps: €10 from the time of the old
+//! values, and €8 from the time of the change.
 
 use symphony_model::{
     change::{Change, ChangeKind, ChangeQuery},
@@ -59,6 +63,7 @@ pub(super) fn steps(
     let mut steps = Vec::new();
     steps.extend(row.gone_at_ms.map(gone));
     let mut present = Some(offered(row.stored.item.scraped_at_ms, present));
+    // The step of the old price in the earliest change so far. No change of its own records it.
     let mut before_all = None;
     for Move { kind, at_ms, old_at_ms, old, new } in moves {
         let is_gone = kind == ChangeKind::Gone;

@@ -74,6 +74,7 @@ pub(crate) async fn read(database: &Store, own: &Item) -> Result<(SourcedItems, 
         let item = &row.stored.item;
         let is_stale = offers.sources.staleness(&item.site, &item.id).is_some();
         let (micros, currency) = item.price().map(|(_, price)| (price.micros(), price.currency)).unzip();
+        // `false` sorts first: current before stale, with a price before without, and the item's own currency before others.
         (is_stale, currency.is_none(), currency != own_currency, currency, micros, item.site.clone())
     });
     Ok((offers, is_chosen))

@@ -51,7 +51,8 @@ pub(crate) async fn remove(
 ) -> Response {
     let done = async {
         authorize(&web, &headers, &form)?;
-        // The button has the id of a channel's watch, or else the recipient.
+        // For the watch of a channel, the button sends the watch's hexadecimal id, because the URL is a secret. For other
+        // watches, it sends the recipient.
         let is_id = u32::from_str_radix(&form.recipient, 16).is_ok();
         let watch = if is_id { form.recipient.clone() } else { watch_id(&form.recipient) };
         watches::remove(&web, &id, &watch).await.map(drop)

@@ -37,7 +37,8 @@ fn section(entries: &[ProblemEntry], session: Option<&Session<'_>>) -> Option<Ma
         ProblemKind::Rule => ("rules", "Rules"),
         ProblemKind::Dead => ("causes", "Dead letters by cause"),
     };
-    // A manager lists the other dead entries one by one.
+    // Of the dead entries, only the dead letters with a known cause have a time. The page lists the others one by one,
+    // further down.
     let is_listed = |entry: &&ProblemEntry| entry.kind != ProblemKind::Dead || entry.since_ms.is_some();
     let mut shown: Vec<_> = entries.iter().filter(is_listed).take(SHOWN_MAX).collect();
     if shown.is_empty() {
@@ -45,6 +46,8 @@ fn section(entries: &[ProblemEntry], session: Option<&Session<'_>>) -> Option<Ma
     }
 
     let can_share_row = |entry: &ProblemEntry| entry.detail.is_none() && entry.since_ms.is_none();
+    // `None` sorts first, so the entries with a row of their own keep their order. The others follow, with equal causes
+    // together.
     shown.sort_by_key(|entry| can_share_row(entry).then_some(&entry.cause));
     let groups =
         shown.chunk_by(|one, other| can_share_row(one) && one.cause == other.cause && one.remedy == other.remedy);

@@ -63,7 +63,7 @@ fn periods(report: &ClusterReport, changes: &[LeaderChange], ended_ms: Option<i6
         }
     }
     if let Some(reason) = &report.no_leader {
-        // A leader that crashed has not recorded its end.
+        // A leader that crashed has not recorded its end. Then the gap begins at the last contact with it.
         let last = changes.last().and_then(|change| report.members.iter().find(|member| member.id == change.to));
         let last_contact_ms =
             last.and_then(|member| Some(report.at_ms.saturating_sub_unsigned(member.last_contact_ms?)));

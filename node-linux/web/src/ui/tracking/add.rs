@@ -87,6 +87,7 @@ pub(crate) async fn submit(Extension(jobs): Extension<Jobs>, Submitted(operator,
             return first_step(&operator, &data, Some(&Problem::unprocessable(reason))).await.into_response();
         }
     };
+    // The first step's form has only the addresses, so the choices get their defaults.
     if !data.has("every") {
         for (key, text) in [("every", "1h"), (FALLS.key, "true"), (BACK.key, "true")] {
             data.set(key, text);

@@ -69,6 +69,7 @@ pub(crate) async fn begin(SubmittedFile { operator, mut data, file, permit }: Su
     match stored {
         Ok(Upload { sha256, path, pages }) => {
             let file_name = path.rsplit('/').next().unwrap_or_default();
+            // Suggest a name for the feed: `Acme_2026-03.csv` gives `acme`.
             let start = file_name.split(|char: char| char.is_ascii_digit() || char == '.').next().unwrap_or_default();
             data.set("name", start.trim_end_matches(|char: char| !char.is_alphabetic()).to_lowercase());
             data.set("file_name", file_name);

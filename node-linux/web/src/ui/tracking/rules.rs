@@ -161,6 +161,7 @@ fn form_data(rule: &DefinitionView) -> FormData {
 pub(crate) async fn submit(Submitted(operator, mut data): Submitted) -> Response {
     let action = data.get("action").to_owned();
     let mut stored = None;
+    // The outcome is a notice to show above the form, or none if the rule was only saved.
     let outcome = async {
         if let Some(name) = data.filled("saved_as") {
             stored = Some(operator.definition(Kind::Rule, name).await?);

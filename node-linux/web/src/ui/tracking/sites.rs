@@ -146,7 +146,8 @@ async fn worst(
         Some(_) => overviews.cached(&web.database),
         None => Some(overviews.latest(&web.database).await?),
     };
-    // Most sites have their name as their id.
+    // Find the names that have items, but belong to no defined site, not even as a former name. Most sites have their name as
+    // their id, so only the rest need a set for the lookup.
     let renamed: HashSet<_> = defined.sites().filter(|site| site.id != site.name).map(|site| &site.name).collect();
     let is_other = |name: &&String| {
         defined.site(name).is_none_or(|site| site.name != **name)

@@ -19,7 +19,7 @@ pub(crate) fn url<'a>(path: &str, parameters: impl IntoIterator<Item = (&'a str,
     if query.is_empty() { path.to_owned() } else { format!("{path}?{query}") }
 }
 
-/// Returns the choice of a site, if there is one to make. One of many is typed.
+/// Returns the choice of a site, if there is one to make. With very many sites, it is a text input instead of a list.
 pub(crate) fn site_field(sites: &[String], chosen: Option<&String>) -> Markup {
     html! {
         @if sites.len() > MANY_SITES {

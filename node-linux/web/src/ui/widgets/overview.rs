@@ -12,7 +12,7 @@ use tokio::{sync::watch, time::Instant};
 /// Number of sites above which no page waits for their names. Each takes a search in an index.
 pub(crate) const MANY_SITES: usize = 500;
 
-/// Age at which an overview of that many is read again.
+/// Age at which an overview with more sites than that is read again, in the background.
 const READ_AGAIN_AFTER: Duration = Duration::from_secs(10);
 
 pub(crate) struct Overview {

@@ -1,4 +1,8 @@
 //! The prices that a chart covers, and their ticks.
+//!
+//! An axis is first given a least height, and then widened to multiples of a *step*: 1, 2 or 5 times a power of ten. For
+//! €19.99 and €20, the least height is €2, so the axis reaches from €18.995 to €20.995. The smallest step that covers €2 in
+//! four gaps is €0.50. So the ticks are €18.50, €19, and so on up to €21.
 
 use symphony_model::item::Money;
 

@@ -1,4 +1,7 @@
 //! The ticks of a chart's time axis: round times in the user's zone.
+//!
+//! The steps are tried from the shortest on, and the first one that gives at most eight ticks is taken. A chart of 30 days
+//! gets a tick on each Monday. A *local* time is a Unix time plus the offset of the zone.
 
 use std::ops::RangeInclusive;
 
@@ -56,7 +59,7 @@ pub(super) fn ticks(start_ms: i64, end_ms: i64) -> Vec<Tick> {
     let by_time = STEPS_MS.into_iter().map(|step_ms| every(step_ms, &period));
     let by_month = STEPS_IN_MONTHS.into_iter().map(|months| every_months(months, dates.0..=dates.1));
     let mut ticks = by_time.chain(by_month).find(|ticks| ticks.len() <= TICKS_MAX).unwrap_or_default();
-    // Summer time skips an hour.
+    // When summer time begins, an hour is skipped, so two local times may be the same moment.
     ticks.dedup_by_key(|tick| tick.at_ms);
     ticks.retain(|tick| (start_ms..=end_ms).contains(&tick.at_ms));
     ticks
@@ -87,6 +90,8 @@ fn every_months(step: i32, dates: RangeInclusive<Date>) -> Vec<Tick> {
 }
 
 fn tick(local_ms: i64, form: &[BorrowedFormatItem<'_>]) -> Tick {
+    // The offset depends on the moment that is sought. So the inner call estimates that moment, and the outer one takes its
+    // offset.
     let at_ms = local_ms - time::offset_ms(local_ms - time::offset_ms(local_ms));
     Tick { at_ms, label: time::format(at_ms, form) }
 }

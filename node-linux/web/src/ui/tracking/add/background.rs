@@ -49,8 +49,9 @@ const FOREGROUND_TIME_MAX: Duration = Duration::from_secs(10);
 /// Time for which the result is kept. A phone does not reload a page that is out of sight.
 const RESULT_LIFETIME: Duration = Duration::from_secs(1800);
 
-/// Most jobs of a node, and the largest result of one, in bytes.
+/// Most jobs of a node.
 const PREVIEW_JOBS_MAX: usize = 8;
+/// Largest result of a job, in bytes.
 const RESULT_SIZE_MAX: usize = 8 << 20;
 
 /// Seconds between two loads of the page.

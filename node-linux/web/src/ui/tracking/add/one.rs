@@ -1,4 +1,10 @@
 //! Adds one URL: shows its preview, and lets the user choose the product or its whole shop, and pick the price.
+//!
+//! The form sends that choice as `scope`:
+//!
+//! - `product`: only this page is tracked.
+//! - `shop`: the URL is a product's page, and the whole shop is tracked from its home page.
+//! - `from_here`: the URL is no product's page, and the shop is tracked from this URL.
 
 use axum::response::{IntoResponse as _, Response};
 use maud::{Markup, html};

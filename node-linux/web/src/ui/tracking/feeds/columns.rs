@@ -140,7 +140,8 @@ async fn save(operator: &Operator, data: &FormData, stored: Option<&DefinitionVi
         return Err(Problem::unprocessable("nothing is saved, because the list cannot be read like this"));
     }
     operator.save(Kind::Feed, name, data.filled("version"), &keys.into()).await?;
-    // The manager fetches a link, and a feed with new settings reads its last list again.
+    // Only a new feed without a link needs its file uploaded to it. The manager fetches a link, and a feed with new settings
+    // reads its last list again.
     if stored.is_some() || data.has("url") {
         return Ok(Action::Save.redirect("/app/lists"));
     }
@@ -231,7 +232,7 @@ fn choice(role: ColumnRole, label: &str, data: &FormData, report: Option<&ListRe
     // In a refused list without headings, the "headings" are the cells of an item.
     let needs_letters =
         report.is_some_and(|report| report.columns.is_empty()) && columns.iter().any(|it| is_amount(&it.heading));
-    // A heading still fits when the supplier moves the column.
+    // A column is named by its heading if possible, because that still fits when the supplier moves the column.
     let name = |column: &ListColumn| {
         let is_unique = columns.iter().filter(|other| other.heading == column.heading).count() == 1;
         let is_whole = !column.heading.is_empty() && !column.heading.ends_with('…');
@@ -263,6 +264,7 @@ fn columns(report: &ListReport) -> Vec<ListColumn> {
         return report.columns.clone();
     }
     let filled = |cells: &&Vec<String>| cells.iter().filter(|cell| !cell.is_empty()).count();
+    // `max_by_key` returns the last of equal rows, so `rev` makes it the first.
     let widest = report.first_rows.iter().map(|row| &row.cells).rev().max_by_key(filled).into_iter().flatten();
     let column = |(column, cell): (usize, &String)| ListColumn {
         letter: symphony_feed::column_letter(column),

@@ -1,6 +1,7 @@
 //! The two ways to say "cheaper" in the form of a rule: by a percentage, and below a price.
 //!
-//! A rule has two keys for each. The form shows the one that the rule has, so saving it changes no webhook's events.
+//! A rule has two keys for each way: `price_fell` and `any_fall`, and `target` and `price_below`. The form shows the key that
+//! the rule has, so saving the form changes no webhook's events.
 
 use serde_json::Value;
 
