@@ -26,7 +26,7 @@ impl Hash128 {
         Self::from_content_with_id(&item.id, item)
     }
 
-    /// Returns the same for an item that is published under another id.
+    /// Works like `from_content`, for an item that is published under another id.
     pub(crate) fn from_content_with_id(id: &str, item: &Item) -> Self {
         Self::digest(&(id, &item.title, &item.url, &item.fields))
     }

@@ -1,4 +1,11 @@
 //! Bounds the memory of many runs at once. Most runs are small, and only a few may be large.
+//!
+//! There are three limits, each over all sites:
+//!
+//! - `MemoryBudget`: a run with more than 1,000 items or 2,000 known pages is *large*, and waits for one of a few permits.
+//! - `BodyReservation`: a body takes a permit for each size in `BODIES` that it exceeds. A body of 2 MiB thus holds one of
+//!   the 16 permits above 128 KiB, and one of the 3 above 1 MiB.
+//! - `parse_permit`: two ordinary pages are decompressed or parsed at once, or one large page alone.
 
 use std::{
     io,
@@ -14,7 +21,7 @@ use tokio::sync::{OnceCell, OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 /// Largest page, in bytes.
 pub(crate) const PAGE_SIZE_MAX: usize = 8 * 1024 * 1024;
 
-/// Most items of a small run, and half of its most known pages.
+/// Most items of a small run. It may know twice as many pages.
 pub(crate) const SMALL_ITEMS_MAX: usize = 1000;
 
 /// Largest body of an ordinary page, in bytes.

@@ -72,7 +72,7 @@ pub(crate) struct FieldPlan {
 pub(crate) struct Query {
     pub(crate) text: String,
     pub(crate) matcher: Matcher,
-    /// The steps of a JSONPath whose matches must be counted first.
+    /// The steps of a JSONPath that may match too many values, so that its matches are counted before it is evaluated.
     pub(crate) outline: Option<Outline>,
 }
 

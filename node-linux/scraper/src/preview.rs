@@ -60,12 +60,14 @@ pub use crate::{extract::as_text, urls::may_get_secrets};
 /// Largest saved page, in bytes.
 pub const SAVED_SIZE_MAX: usize = PAGE_SIZE_MAX;
 
-/// Pages of a shop that a preview in the browser visits, and the items that it shows.
+/// Pages of a shop that a preview in the browser visits.
 const SHOP_PAGES: usize = 4;
+/// Most items that a preview in the browser shows.
 const ITEMS_SHOWN_MAX: usize = 20;
 
-/// Longest time for the pages of such a preview, and for its picture.
+/// Longest time for the pages of a preview in the browser that reports no progress.
 const PAGES_TIME_MAX: Duration = Duration::from_secs(18);
+/// Longest time for the picture of a preview.
 const PICTURE_TIME_MAX: Duration = Duration::from_secs(4);
 
 /// Longest time for the pages of a preview that reports its progress. A page may take 5 minutes in the browser, after
@@ -275,7 +277,7 @@ fn summarize(mut crawl: Crawl<'_>, found_pages: Vec<PageItems>, lateness: Option
     let idle = if items.is_empty() { Vec::new() } else { crawl.unmatched_settings() };
     let may_be_list = is_file || (items.is_empty() && links.is_empty() && !is_unreachable);
     let mut findings = crawl.findings.into_list();
-    // The failure repeats these.
+    // If the site is unreachable, `failure` says so, and the warnings would only repeat it.
     findings.retain(|finding| !is_unreachable || finding.severity != Severity::Warning);
     Preview {
         items,
@@ -319,6 +321,7 @@ fn distinct(found_pages: Vec<PageItems>, crawl: &mut Crawl<'_>) -> Vec<Item> {
     mentioned.retain(|found| !pages.contains(&found.item.url));
     let mut identities = Identities::default();
     let pages = PageStates::default();
+    // Translations come last, so that the page in the preferred language is noted first, and stays.
     own.sort_by_key(|found| found.is_translation);
     own.retain(|found| {
         let is_translated = identities.is_translated(found, &pages, &HashSet::new());

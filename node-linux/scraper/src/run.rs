@@ -1,6 +1,10 @@
 //! One run over one site, in three steps: `begin` reads the site's state, which `baseline` compares with the database;
 //! `scrape` crawls the site and publishes what differs; and `finish` writes the state and the report. `product` checks a
 //! tracked product, and `next_run` tells when the site is due again.
+//!
+//! The leader hands out a run with a *grant*. A *routine* run is one that nobody has asked for, and that follows a good run
+//! of the same scraper. Its grant has the baseline, so it need not wait for the queue. If it finds nothing new, it may also
+//! *skip the queue*: the scraper's next poll then takes its result to the leader.
 
 mod baseline;
 mod begin;
@@ -93,7 +97,7 @@ pub(crate) struct Job {
     pub(crate) writes_reports: bool,
     /// The value of the label `site` in metrics.
     pub(crate) label: String,
-    /// None if the run compares with its folder.
+    /// How the run reaches the database. None if it compares only with the ledger in its folder.
     pub(crate) comparison: Option<Comparison>,
     /// None unless the site is a tracked product.
     pub(crate) product: Option<ExpectedProduct>,
@@ -194,7 +198,8 @@ async fn report_end(job: &Job, reporter: &RunReporter<'_>, mut end: RunEnd, skip
     job.outcome.get_or_init(|| Outcome { started_at_ms, unchanged: None, next_check });
     if lists_all_gone {
         let folder = job.folder.clone();
-        // If the file stays, its messages are repeated, which changes nothing.
+        // The queue has confirmed all gone items, so the file of pending removals is emptied. If that fails, a later run
+        // repeats their messages, which changes nothing.
         let _ = task::blocking(move || pending_removals::write(&folder, &Vec::new())).await;
     }
 }

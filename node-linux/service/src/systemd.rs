@@ -14,8 +14,9 @@ use crate::own_client::own_client;
 /// Variables that systemd means for this process, not for its children.
 pub const VARIABLES: [&str; 3] = ["NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID"];
 
-/// Longest wait for the own HTTP server, and the pause after a failure.
+/// Longest wait for this process's own HTTP server.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+/// Pause after that server has not answered.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The election of this process. Like systemd's socket, it exists once.

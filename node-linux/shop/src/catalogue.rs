@@ -1,6 +1,10 @@
 //! The products, which are combinations of words. They are the same in every shop.
 //!
 //! Products are computed from their place in their department, so a shop of any size takes the same memory.
+//!
+//! Each department has a *shelf*, and a product's *place* is its index there. A *model* is a name such as "Nordic Stoneware
+//! Mixing Bowl". A shelf with more products than models repeats them in further *series*: "Nordic Stoneware Mixing Bowl No.
+//! 2".
 
 use std::{collections::HashMap, ops::Range};
 
@@ -120,7 +124,8 @@ impl Model {
         let round = index / department.nouns.len().max(1);
         let column = index % department.nouns.len().max(1);
         let (noun, usual_euros) = *department.nouns.get(column)?;
-        // The lengths of the two lists have no common factor, so a pair repeats only after all others.
+        // The numbers of materials and of adjectives have no common factor, so a noun gets the same pair again only after
+        // all others.
         let material = pick(department.materials, round + column * 3)?;
         let adjective = pick(ADJECTIVES, round + column * 5)?;
         let name = format!("{adjective} {material} {noun}");
@@ -160,6 +165,8 @@ impl Product<'_> {
         [sentence(self.shelf.department.uses, 11), sentence(MAKERS, 12), sentence(CARES, 13)].join(" ")
     }
 
+    /// Returns the first regular price: 70 to 144 percent of the usual one, rounded down to 50 cents, and at least €3. Half
+    /// of the products then cost 10 cents less, as in €28.90.
     pub(crate) fn base_cents(&self) -> u64 {
         (self.model.usual_euros * (70 + mix(self.seed, 10) % 75) / 50 * 50).max(300) - 10 * (self.seed % 2)
     }

@@ -57,7 +57,8 @@ impl Clock {
         for product in products {
             let supplied = supply::last_change(product, now.season) * self.season_len;
             period = period.max(price::last_change(product, now.period)).max(supplied);
-            // No change is later. One of about thirty products has changed just now, so a long list ends early.
+            // No product can have changed later than now, so the rest need not be looked at. About one product in thirty
+            // changes in each period, so the loop ends early even for a long list.
             if period == now.period {
                 break;
             }

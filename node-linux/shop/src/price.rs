@@ -1,4 +1,8 @@
 //! Prices. Each depends on the product and on the number of periods since the shop opened.
+//!
+//! A product's price changes every 20 to 40 periods: its `interval`. Its `offset` shifts these changes, so that products do
+//! not all change together. The `revision` counts the changes so far. Regular prices alternate with sales of 10 to 30
+//! percent off, and a fifth of the products begin with a sale.
 
 use crate::{
     catalogue::{Product, mix},

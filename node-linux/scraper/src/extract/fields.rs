@@ -25,6 +25,7 @@ const LIST_MAX: usize = 200;
 pub(super) struct FieldReader<'a> {
     pub(super) document: &'a Document,
     pub(super) locale: &'a Locale<'a>,
+    /// Warnings about the values that were read, as sentences.
     pub(super) doubts: BTreeSet<String>,
 }
 
@@ -138,7 +139,7 @@ fn raw(field: &FieldPlan, part: Part<'_>) -> Option<String> {
     }
 }
 
-/// Returns the attribute that a field reads, which may be missing; none if it reads the text.
+/// Returns the attribute that a field reads: `Some(None)` if the element lacks it, and `None` if the field reads the text.
 pub(super) fn attribute(field: &FieldPlan, part: Part<'_>) -> Option<Option<String>> {
     let Part::Element(element) = part else { return None };
     match &field.attribute {
@@ -150,7 +151,8 @@ pub(super) fn attribute(field: &FieldPlan, part: Part<'_>) -> Option<Option<Stri
     }
 }
 
-/// Returns what the field's pattern cuts out of a text, or the whole text.
+/// Returns each match of the field's pattern: its first group that has matched, or else the whole match. Without a pattern,
+/// returns the whole text.
 fn cuts<'t>(field: &'t FieldPlan, text: &'t str) -> Box<dyn Iterator<Item = &'t str> + 't> {
     let Some(regex) = &field.regex else { return Box::new(std::iter::once(text)) };
     let cut = |groups: regex::Captures<'t>| groups.iter().skip(1).flatten().next().or_else(|| groups.get(0));

@@ -137,6 +137,7 @@ impl ItemCollector<'_> {
         }
         let title = self.title(&draft);
 
+        // The keys under which earlier runs may have published the item. They give its aliases, so that it keeps its id.
         let former_keys = match (&plan.key, placement) {
             (Some(_), _) => draft.released_keys,
             (None, Placement::Mentioned) => Vec::new(),

@@ -20,7 +20,8 @@ use crate::{
 /// Most bytes of links from one page. With a long `base`, links are far longer than in the page.
 const LINKS_SIZE_MAX: usize = 2 * 1024 * 1024;
 
-/// Longest delay of a refresh that replaces a page with items, in seconds. After a longer one, people have read it.
+/// Longest delay of a `meta` refresh that counts as a redirect on a page with items, in seconds. With a longer delay, the
+/// page is meant to be read.
 const REFRESH_DELAY_MAX: f64 = 1.0;
 
 /// Endings of files that are no pages.
@@ -29,7 +30,7 @@ const FILES: &[&str] = &[
     "png", "rss", "svg", "txt", "webm", "webp", "xls", "xlsx", "xml", "zip",
 ];
 
-/// Segments of paths that belong to the visitor, and may act on a request.
+/// Segments of the paths of pages about the visitor. A request for such a page may have an effect, such as a logout.
 const PRIVATE_SEGMENTS: &[&str] = &[
     "account",
     "basket",
@@ -60,7 +61,7 @@ const SKIPPED_PARAMETERS: &[&str] =
 const PRODUCT_SEGMENTS: &[&str] =
     &["artikel", "dp", "item", "p", "prodotto", "product", "producto", "products", "produit", "produkt", "produto"];
 
-/// Adds the links of a page to its content. The header `Link` may name a `next_link`.
+/// Adds the links of a page to its content. `next_link` is the next page that the header `Link` names.
 pub(super) fn collect(request: &Request<'_>, document: &Document, next_link: Option<&str>, content: &mut PageContent) {
     let plan = request.plan;
     let is_product = content.has_items();

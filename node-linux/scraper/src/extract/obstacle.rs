@@ -1,4 +1,11 @@
 //! Detects pages that show no item because they challenge robots, or need JavaScript.
+//!
+//! Both tests are heuristics, and the first wins:
+//!
+//! 1. A *challenge* has at most 1,500 bytes of text. It also asks in words whether the visitor is a person, has a script
+//!    that only challenges have, or has a captcha on a page with no other purpose.
+//! 2. A *shell* is a page that its scripts have yet to fill. It has a script, and a sign such as almost no text, an empty
+//!    price, or an empty *mount*: the element that a framework fills, as `<div id="app"></div>`.
 
 use scraper::{ElementRef, Html};
 use symphony_extract::{
@@ -20,7 +27,7 @@ const SHELL_TEXT_MAX: usize = 200;
 /// Longest text of an element that waits for its content, such as "Loading…", in bytes.
 const PLACEHOLDER_MAX: usize = 50;
 
-/// Most nodes of such an element.
+/// Most nodes of an element that waits for its content.
 const PLACEHOLDER_NODES_MAX: usize = 100;
 
 /// Words of the question whether the visitor is a person.
@@ -50,7 +57,7 @@ pub(super) fn find(html: &Html) -> Option<Obstacle> {
     let is_short = text.len() <= BLOCK_TEXT_MAX;
     let is_unfilled = elements().any(is_empty_mount);
 
-    // The notice below a form is no question.
+    // Ordinary forms say "protected by reCAPTCHA". That must not count as the question whether the visitor is a person.
     let words = text.to_lowercase().replace('’', "'").replace("protected by recaptcha", "");
     // An application, a review or a contact form may keep a place for a captcha.
     let has_other_purpose = || is_unfilled || elements().any(is_part_of_shop);

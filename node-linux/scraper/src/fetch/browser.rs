@@ -35,7 +35,7 @@ use self::{devtools::DevTools, process::Process, relay::Relay};
 use super::client::Fetcher;
 use crate::page::FetchedPage;
 
-/// Pages that are rendered at once, over all sites. A site has one of them, so that it cannot hold up the others.
+/// Pages that are rendered at once, over all sites. A site renders one page at a time, so that it cannot hold up the others.
 const TABS_MAX: usize = 4;
 
 /// Longest time for a page, with its requests and their pace.
@@ -72,7 +72,7 @@ pub(crate) struct Rendered {
     pub(crate) page: FetchedPage,
     /// Sentences about the requests that were not answered.
     pub(crate) warnings: BTreeSet<String>,
-    /// Whether one of them went to the shop itself, so that a script may have left a wrong price in place.
+    /// Whether an unanswered request went to the shop itself, so that a script may have left a wrong price in place.
     pub(crate) lacks_own_response: bool,
     /// Bytes of the responses.
     pub(crate) bytes: u64,

@@ -122,13 +122,13 @@ pub(crate) enum FetchOutcome {
 pub(crate) struct Redirect {
     pub(crate) to: Url,
     pub(crate) permanent: bool,
-    /// Whether it has changed a cookie, so that a page may answer differently now.
+    /// Whether the redirect has changed a cookie, so that a page may answer differently now.
     pub(crate) sets_cookie: bool,
 }
 
 /// An outcome and its cost.
 pub(crate) struct Reply {
-    /// Whether it has failed with 429 or a challenge.
+    /// Whether the request has failed with 429 or a challenge.
     pub(crate) is_blocked: bool,
     pub(crate) outcome: FetchOutcome,
     /// Attempts after the first.
@@ -147,7 +147,7 @@ pub(crate) struct Fetcher {
     proxies: Arc<Proxies>,
     destinations: Arc<Destinations>,
     pub(crate) pace: Arc<RateLimiter>,
-    /// The number of requests that it and its clones have begun.
+    /// The number of requests that this fetcher and its clones have begun.
     pub(crate) requests: Arc<AtomicU64>,
     /// The configured time between requests.
     delay: Duration,
@@ -335,7 +335,8 @@ impl Fetcher {
         resource: Resource,
     ) -> reqwest::Result<Response> {
         let response = self.request(client, url, validators, resource).send().await?;
-        // A list can grow by a page while its first stays the same.
+        // A price list of several pages can grow while its first page stays the same. So a 304 that names a next page does
+        // not prove that the list is unchanged, and the request is repeated without validators.
         let is_unchanged_list = resource == Resource::List && response.status() == StatusCode::NOT_MODIFIED;
         if is_unchanged_list && link_header::next(response.headers()).is_some() {
             return self.request(client, url, &Validators::default(), resource).send().await;

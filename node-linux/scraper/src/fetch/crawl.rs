@@ -87,7 +87,7 @@ pub(crate) struct Crawl<'a> {
     uses_cache: bool,
     start_failure: Option<String>,
     pub(crate) unread_pages: Vec<UnreadPage>,
-    /// Whether there is reason to think that it sees only a part of the site, although no page may have failed. The run is
+    /// Whether there is reason to think that the crawl sees only a part of the site, even if no page has failed. The run is
     /// then reported as incomplete.
     pub(crate) is_partial: bool,
     /// Why the first page that has failed could not be fetched.
@@ -169,7 +169,7 @@ impl<'a> Crawl<'a> {
         }
     }
 
-    /// Ends the crawl after this many pages, which is no finding.
+    /// Ends the crawl after this many pages. Unlike `pages_max`, this limit causes no finding.
     pub(crate) fn stop_after(&mut self, pages: usize) {
         self.pages_wanted = pages;
     }
@@ -243,7 +243,7 @@ impl<'a> Crawl<'a> {
         .flatten()
         .collect();
 
-        // If there is no page or no item, all that comes after is idle as well.
+        // If `items_on` or `item` matches nothing, the settings that come after it cannot match either, and are not named.
         let first = idle("items_on", plan.items_on.as_ref().map(UrlPattern::text), "matches no page").or_else(|| {
             idle("item", plan.item.as_ref().map(|query| query.text.as_str()), "matches nothing on any page")
         });
@@ -297,7 +297,8 @@ impl<'a> Crawl<'a> {
                 self.first_error.get_or_insert_with(|| Failure::new(ProblemCause::Failed, &reason));
                 self.miss(&target, &reason);
             } else if target.hops == 0 && self.pages_started >= self.limits.pages_max {
-                // The running visits may still redirect.
+                // The running visits may still redirect. The target of a redirect does not count towards `pages_max`, so the
+                // crawl is cut only after they have ended.
                 if !self.visiting.is_empty() {
                     break;
                 }
@@ -322,7 +323,8 @@ impl<'a> Crawl<'a> {
         joined
     }
 
-    /// Waits until the run may be large, if it is.
+    /// Waits for the memory budget of a large run, once this run has outgrown a small one. Each KiB of items counts as an
+    /// item, and so do two known pages.
     async fn reserve_memory(&self) {
         if self.items_taken.max(self.items_size / 1024).max(self.frontier.routes.len() / 2) > SMALL_ITEMS_MAX {
             self.context.budget.enlarge().await;

@@ -5,6 +5,13 @@
 //! If a page has changed in spite of its `lastmod`, later runs request every page. If it has changed in spite of its
 //! validators, later runs of all sites of that shop send none. A run that a user has asked for fetches every page in
 //! full.
+//!
+//! Two times limit the trust in a cached page:
+//!
+//! - An unchanged `lastmod` spares the request for 10 minutes to a day after the page's last response.
+//! - The time since the page's last full fetch is divided into *periods*, and the first run in each new period fetches the
+//!   page without validators. A period is 12 hours for a page that the user has named, and one to three days for others. So
+//!   a start page that was cached at 8:00 is fetched in full by the first run from 20:00 on.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -27,7 +34,7 @@ const LASTMOD_MINUTES_MAX: u32 = 24 * 60;
 /// day, no interval below a day leaves more than a day between two such requests.
 const NAMED_PERIOD_MINUTES: u32 = 12 * 60;
 
-/// The shortest and longest such period of the other pages.
+/// The shortest and longest period of a page that the user has not named. Each page has its own in between.
 const PERIOD_MINUTES_MIN: u32 = 24 * 60;
 const PERIOD_MINUTES_MAX: u32 = 3 * 24 * 60;
 
@@ -43,7 +50,8 @@ pub(crate) struct Freshness {
 #[derive(Clone, Copy, Default)]
 pub(crate) struct RunTimes {
     pub(crate) now_ms: i64,
-    /// The start of the previous run, if that has read every page with this cache. It saves writing down each request.
+    /// The start of the previous run, if that has read every page with this cache. It tells in which period each page was
+    /// last requested, so that the cache need not record every request.
     pub(crate) previous_start_ms: Option<i64>,
     /// When a run was last asked for, as by "Check now"; none without a leader.
     pub(crate) wanted_at_ms: Option<i64>,
@@ -87,7 +95,8 @@ impl Freshness {
         is_recent && is_unchanged_by_sitemap(target, page) && !self.distrust().sitemap
     }
 
-    /// Notes which promises a response breaks. It has `validators` if its request had none.
+    /// Notes whether a page has changed although its `lastmod` or its validators have not. `validators` are those of the
+    /// response, and are given only if the request had none.
     pub(super) fn audit(
         &self,
         target: &Target,

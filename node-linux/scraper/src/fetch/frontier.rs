@@ -24,11 +24,11 @@ use crate::{
     urls::{is_same_site, with_origin},
 };
 
-/// Known URLs for each page that may be visited. This limits memory on endless sites.
+/// Most known URLs, as a multiple of `pages_max`. This limits memory on endless sites.
 const KNOWN_PER_PAGE_MAX: usize = 8;
 
-/// Waiting pages of one kind for each page that may be visited, beyond which sitemaps add none. The surplus is for the
-/// pages that robots.txt excludes.
+/// Length of a queue (`products` or `others`) beyond which sitemaps add no page to it, as a multiple of `pages_max`. The
+/// surplus is for the pages that robots.txt excludes.
 const LISTED_PER_PAGE_MAX: usize = 2;
 
 /// Longest mean length of the known URLs.
@@ -61,7 +61,7 @@ pub(crate) enum Via {
     Start,
     Link,
     Next,
-    /// A product page names it as that of a variant.
+    /// A product page names it as the page of one of its variants.
     Variant,
     /// It has shown a product in an earlier run, and nothing has led there in this one.
     Known,
@@ -191,7 +191,7 @@ impl Frontier {
         self.revisits.as_mut().map(Revisits::take_visits).unwrap_or_default()
     }
 
-    /// Adds the target of a link. One to `www.` or to the other scheme is visited on the site's own origin.
+    /// Adds the target of a link. A link to `www.` or to the other scheme is visited on the site's own origin.
     pub(crate) fn link(&mut self, plan: &SitePlan, url: &Url, via: Via, parent: Option<PageId>) -> Admission {
         let Some(url) = self.on_own_origin(plan, url) else { return Admission::Foreign };
         let page_id = PageId::from_url(&without_tracking(&url));
@@ -209,7 +209,7 @@ impl Frontier {
         }
     }
 
-    /// Notes a way to a page, if the crawl knows that page. Returns whether it does.
+    /// Notes that a link or a sitemap leads to a page, if the crawl knows that page already. Returns whether it does.
     pub(crate) fn recognize(&mut self, page_id: PageId, via: Via, parent: Option<PageId>) -> bool {
         let Some(route) = self.routes.get_mut(&page_id) else {
             return self.revisits.as_mut().is_some_and(|revisits| revisits.link(page_id, via, parent));

@@ -17,15 +17,16 @@ const CLIENTS_MAX: usize = 40;
 /// Longest use of a robots.txt (RFC 9309, 2.4).
 const ROBOTS_AGE_MAX_MS: i64 = 24 * 3600 * 1000;
 
-/// Most bytes of all rules, and an estimate of what each host takes beside them.
+/// Most bytes of all rules.
 const ROBOTS_SIZE_MAX: usize = 8 * 1024 * 1024;
+/// An estimate of the bytes that each host takes beside its rules.
 const ENTRY_SIZE: usize = 200;
 
 /// The keys are hashes of a host and of all settings that change requests to it. So a site never uses a connection that
 /// only another one may open.
 #[derive(Default)]
 pub(crate) struct HostCache {
-    /// The one that was used last comes first.
+    /// The clients that were used last come first.
     clients: Mutex<VecDeque<(Hash128, Clients)>>,
     robots: Mutex<Robots>,
     /// The shops that have kept their validators when a page has changed, by host and port alone.

@@ -17,7 +17,7 @@ const REDIRECTS_MAX: usize = 3;
 /// Longest wait for a response, after the shop's delay.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// An element `img` runs no script of any of these.
+/// The accepted types. In an element `img`, none of them runs a script, not even SVG.
 const MEDIA_TYPES: [&str; 6] = ["image/avif", "image/gif", "image/jpeg", "image/png", "image/svg+xml", "image/webp"];
 
 /// The bytes that files of a type have, and their position.

@@ -1,5 +1,9 @@
 //! Finds prices that have fallen by more than half. Such a price is often a passing fault of the shop, and causes
 //! alerts.
+//!
+//! So the visit fetches such a page a second time, and the second response counts. If only the second response shows the
+//! fall of an item, that item is *withheld*: this run does not store it. For example, with €100 stored, €40 and €40 store
+//! €40, while €40 and €100 change nothing.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -30,7 +34,7 @@ pub(crate) struct PriceDrops {
 #[derive(Default)]
 struct Prices {
     by_id: HashMap<Hash128, Price>,
-    /// The ids by what stays when a product moves to another URL.
+    /// The ids by `stable_key`, which stays the same when a product moves to another URL.
     by_key: HashMap<u64, Hash128>,
 }
 

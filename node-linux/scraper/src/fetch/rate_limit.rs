@@ -29,7 +29,7 @@ struct PaceState {
     paused_until: Instant,
     /// The pause that the site has last asked for, with its start and its full length.
     asked_pause: Option<(Instant, Duration)>,
-    /// From then on, another scraper may get the site.
+    /// When the leader's lease for this run ends. From then on, another scraper may get the site, so requests wait.
     lease_end: Option<Instant>,
 }
 
@@ -102,7 +102,7 @@ impl RateLimiter {
         state.asked_pause = Some((Instant::now(), duration));
     }
 
-    /// Returns what is left of the last pause, also beyond the longest one that is kept.
+    /// Returns what is left of the pause that the site has last asked for. Unlike `delay_left`, it may exceed `PAUSE_MAX`.
     pub(crate) fn asked_pause_left(&self) -> Duration {
         self.lock().asked_pause.map_or(Duration::ZERO, |(start, length)| length.saturating_sub(start.elapsed()))
     }

@@ -46,7 +46,10 @@ impl SiteRobots {
         key
     }
 
-    /// Returns rules from the cache, if they allow `url`. An old copy may allow the first page, but never refuse it.
+    /// Returns rules from the cache, if they allow `url`, which is the first that a crawl requests on its origin.
+    ///
+    /// If they refuse it, the caller fetches robots.txt again. So an old copy may allow the first page, but never refuses
+    /// it.
     fn kept(&self, url: &Url) -> Option<Arc<Rules>> {
         self.hosts.robots(self.use_key(url), now_ms()).filter(|rules| rules.allow(url))
     }

@@ -194,7 +194,9 @@ fn append(text: &mut String, part: &str) {
     text.push_str(part.get(..part.floor_char_boundary(TEXT_SIZE_MAX - text.len())).unwrap_or_default());
 }
 
-/// Returns the end of the second or of the day that a `lastmod` names. A day ends last twelve hours west of Greenwich.
+/// Returns the end of the second or of the day that a `lastmod` names.
+///
+/// A date has no time zone. Its day ends last in UTC-12, which is 36 hours after it has begun in UTC.
 fn latest_moment(text: &str) -> Option<i64> {
     let moment = match OffsetDateTime::parse(text, &Rfc3339) {
         Ok(moment) => moment.checked_add(Duration::SECOND)?,

@@ -2,6 +2,9 @@
 //!
 //! The library collects all matches of each step, and does not show the steps of a path. A path that descends twice, or
 //! has a union or a query in a filter, can match each value a huge number of times.
+//!
+//! For example, `$..*..*` matches a value ten levels deep nine times. So this module parses the path into an
+//! `Outline`, and walks that over the JSON with a budget: looking at a value costs 1, and a match costs `VISITS_PER_MATCH`.
 
 use serde_json::Value;
 use serde_json_path::JsonPath;

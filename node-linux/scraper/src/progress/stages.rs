@@ -41,6 +41,7 @@ pub(crate) fn router(progress: watch::Receiver<Progress>, health: Health) -> Rou
 }
 
 async fn sample(progress: watch::Receiver<Progress>, minute_ago: watch::Sender<Totals>) {
+    // The queue has one sample for each second, so the one that leaves it is a minute old.
     let mut samples = VecDeque::from(vec![Totals::default(); SAMPLES]);
     let mut ticks = interval(SAMPLE_EVERY);
     while minute_ago.send(samples.pop_front().unwrap_or_default()).is_ok() {

@@ -43,7 +43,7 @@ pub(crate) struct Statistics {
     pub(crate) items_incomplete: u64,
     /// Items that were found on several pages.
     pub(crate) items_repeated: u64,
-    /// Those of them that have other values than the first item with their key.
+    /// The repeated items that have other values than the first item with their key.
     pub(crate) items_conflicting: u64,
     /// Known items that were not read, and do not count as gone.
     pub(crate) items_unconfirmed: u64,

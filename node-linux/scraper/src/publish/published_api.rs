@@ -98,6 +98,7 @@ async fn page(
     Path(site): Path<String>,
     Query(PageQuery { after }): Query<PageQuery>,
 ) -> Result<Json<PublishedPage>, Problem> {
+    // `None` is less than every id, so a request without `after` begins at the first item.
     let Confirmed { items, next } = sites.read(&site, move |id| Some(id) > after).await?;
     let messages = items.into_iter().map(|(id, published)| PublishedMessage {
         item: id.to_string(),
@@ -116,7 +117,7 @@ async fn publish_again(
     if items.len() > PAGE_LEN_MAX {
         return Err(Problem::unprocessable(format!("at most {PAGE_LEN_MAX} items are taken in one request")));
     }
-    // An account that may only publish may not see the length.
+    // An account that may only publish cannot read the length of the queue. So an error here does not refuse the request.
     if sites.broker.depth().await.is_ok_and(|depth| depth.ready > QUEUE_LEN_MAX) {
         return Err(unavailable("the queue is too long to publish items again"));
     }

@@ -76,11 +76,13 @@ pub(crate) async fn publish(
     Ok(published)
 }
 
-/// Returns a message with the time of the last one, so that it replaces no later state, and brings no gone item back.
+/// Returns a message that repeats an item, with the time of the item's last message. So it replaces no later state, and
+/// brings no gone item back.
+///
 /// If the database lacked a gone item, the next complete run marks it as gone.
 ///
-/// Its id is that of the last message, extended by the content. The same id would be refused for an item that has moved
-/// to another page since.
+/// The id is that of the last message, extended by the hash of the content. The unchanged id would be refused for an item
+/// that has moved to another page since, because its content then differs from that of the last message.
 fn message(seen: &EarlierItems, id: Hash128, last: &Published) -> Option<Message> {
     let mut item = seen.get(id, last.content)?;
     // The journals of release 0.0 have no times.

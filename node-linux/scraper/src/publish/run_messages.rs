@@ -39,9 +39,11 @@ const BACKOFF_LONGEST: Duration = Duration::from_secs(1);
 /// Messages with gone items that wait for their confirms together.
 const MESSAGES_AT_ONCE: usize = 16;
 
-/// Most findings in a result, most characters of each, and most names of reports. Together they fit into a message.
+/// Most findings in a result. This limit and the next two make a result fit into a message.
 const FINDINGS_MAX: usize = 20;
+/// Most characters of a finding.
 const FINDING_LEN_MAX: usize = 1000;
+/// Most names of reports in a result.
 const REPORTS_MAX: usize = 200;
 
 /// Publishes the messages about one run.
@@ -116,7 +118,8 @@ impl<'a> RunReporter<'a> {
         self.start.initialized()
     }
 
-    /// Makes one attempt to publish the start. The first item makes the next.
+    /// Makes one attempt to publish the start. A failure is ignored, because `before_item` tries again before the first
+    /// item.
     pub(crate) async fn try_start(&self, shutdown: &CancellationToken) {
         let _ = shutdown.run_until_cancelled(timeout(START_TIMEOUT, self.start())).await;
     }

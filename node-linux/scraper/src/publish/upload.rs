@@ -115,7 +115,8 @@ impl Outgoing {
             return Ok(Vec::new());
         }
 
-        // Two runs within a second need different names.
+        // Two runs within a second need different names, so the stamp is later than the last one. The first has no lower
+        // bound.
         let earliest = last.map_or(i64::MIN, |last| last.stamp.saturating_add(1));
         let stamp = report.started_at.unix_timestamp().max(earliest);
         let name = format!("{slug}-{}-{}", file_stamp(stamp)?, self.mark()?);
@@ -154,7 +155,8 @@ impl Outgoing {
 /// The folders of the sites that may have waiting files.
 #[derive(Default)]
 pub(crate) struct WaitingFolders {
-    /// How often each was added.
+    /// How often each folder was added. The uploader drops a folder only if this count is as before its uploads, so that it
+    /// misses no file that a run has written meanwhile.
     folders: Mutex<BTreeMap<PathBuf, u64>>,
     arrived: Notify,
 }
@@ -258,7 +260,7 @@ impl Uploader {
     }
 }
 
-/// `20261123T180518Z`
+/// Returns a time as file names have it, such as `20261123T180518Z`.
 fn file_stamp(seconds: i64) -> io::Result<String> {
     let at = OffsetDateTime::from_unix_timestamp(seconds).map_err(io::Error::other)?;
     at.format(format_description!("[year][month][day]T[hour][minute][second]Z")).map_err(io::Error::other)

@@ -33,10 +33,11 @@ pub(super) struct Opened {
     pub(super) ledger: Ledger,
     pub(super) upgrade: ReaderUpgrade,
     pub(super) history: RouteHistory,
-    /// These two are empty unless the crawl looks for products by itself.
+    /// The URLs of the known items. Empty unless the crawl looks for products by itself.
     pub(super) addresses: Addresses,
+    /// Where a limit has cut the previous run. Empty unless the crawl looks for products by itself.
     pub(super) backlog: Backlog,
-    /// That of the job, if this state allows it.
+    /// The job's `routine`. None if items or removals are pending, or if this machine's clock disagrees with the database's.
     pub(super) routine: Option<Routine>,
 }
 
@@ -51,7 +52,7 @@ impl SiteRunner {
         let (mut opened, removals) = self.open().await?;
         let baseline = self.baseline();
         let is_routine = opened.routine.is_some();
-        // Other programs may read the messages on a server.
+        // Only a queue without a server may be skipped. On a server, other programs may read the messages about runs.
         let may_skip_queue =
             opened.routine.as_ref().is_some_and(|it| it.may_skip_queue) && self.shared.broker.server().is_none();
         if let Some(reporter) = &mut reporter {

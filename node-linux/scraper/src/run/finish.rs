@@ -94,7 +94,9 @@ impl SiteRunner {
         let has_new_journal = journal::compact(folder, &ledger)?;
         if let Some(mut removals) = removals {
             if !complete && !gone.is_empty() {
-                // A result with gone items takes the place of all pending removals.
+                // Once the queue has confirmed a result with gone items, `report_end` drops all pending removals. An
+                // incomplete run lists only the items that it has found gone itself, so add the pending ones that are still
+                // gone.
                 let is_gone = |id: &&Hash128| ledger.published.get(id).is_some_and(|published| published.gone);
                 gone.extend(removals.iter().flat_map(|(_, ids)| ids).filter(is_gone));
             }

@@ -66,7 +66,8 @@ pub(super) struct Crawled {
 }
 
 impl Crawled {
-    /// Counts the items that only another version finds as dropped. They have not left the site. Blocks.
+    /// Moves the items that only another version of the reader finds from `gone` to `dropped`. They have not left the site.
+    /// Blocks.
     fn with_misread_items_dropped(mut self) -> Self {
         let RunDiff { ledger, upgrade, .. } = &mut self.diff;
         let misread = self.absent.gone.extract_if(|id| upgrade.has_dropped(*id, ledger, &self.routes));
@@ -227,6 +228,7 @@ impl SiteRunner {
         let (sender, mut receiver) = mpsc::channel(PAGES_QUEUED_MAX);
         let (to_publisher, from_differ) = mpsc::channel(BATCH_LEN_MAX);
         let crawling = async {
+            // Moves the sender into this block, so that the channel closes when the crawl ends.
             let sender = sender;
             while let Some(page_items) = crawl.next().await {
                 let is_admitted = check.as_mut().is_none_or(|check| check.admits(&page_items));

@@ -55,9 +55,10 @@ pub(super) struct Dispatcher {
     is_single: bool,
     /// Whether the scraper decides by itself which sites of its file run.
     is_alone: bool,
-    /// The way to the database for such runs.
+    /// The leader through which a single run compares with the database. None until a leader has answered.
     leader_of_single_run: Option<Leader>,
-    /// The sites without an interval of their own that have had no run in this round.
+    /// The sites without an interval of their own that have had no run in this round. A round is one run of each of them,
+    /// and counts once in `runs_finished`.
     round: HashSet<String>,
     /// The first error of a site without an interval.
     result: Result<(), ScrapeError>,

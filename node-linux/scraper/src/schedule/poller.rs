@@ -1,4 +1,12 @@
 //! Polls the leader for runs, after declaring the sites of the configuration file.
+//!
+//! 1. The scraper *declares* the sites of its file, and gets their ids.
+//! 2. It then *polls*, about once a second. A poll reports the running and the ended runs, and gets orders to start or stop
+//!    runs.
+//! 3. Each response to a poll renews the *lease* of all runs for 15 seconds. A run whose lease has ended sends no request,
+//!    because another scraper may have its site.
+//!
+//! If a request fails, `goes_on_alone` decides whether the scraper runs the sites of its file by itself, or waits.
 
 use std::{collections::HashMap, fs, time::Duration};
 
@@ -17,7 +25,7 @@ use crate::{hash::Hash128, leader::Leader};
 
 /// Longest wait for a response. A declaration gets a millisecond more for each site.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
-/// The same for the last poll of a scraper that stops.
+/// Longest wait for the response to the last poll of a scraper that stops.
 const LAST_POLL_TIMEOUT: Duration = Duration::from_secs(1);
 /// Shortest and longest time between polls, unless a run ends.
 const POLL_INTERVAL_MIN: Duration = Duration::from_millis(250);
@@ -54,10 +62,12 @@ pub(super) struct Poller {
     /// A single run asks only for the ids of its sites. It declares none, so the leader schedules none.
     is_single: bool,
     is_declared: bool,
+    /// Whether the next declaration asks the leader to make the sites of the file due.
     is_start: bool,
     polls: u64,
     began: Instant,
     has_answered: bool,
+    /// Whether the log says that no leader answers. The next response clears it.
     has_warned: bool,
     /// When the latest request has ended, with or without a response.
     asked_at: Instant,
@@ -83,7 +93,8 @@ struct ReportedEnd {
 }
 
 impl Poller {
-    /// Without an `id`, it derives one that stays the same if the folder is lost.
+    /// Returns a poller. Without an `id`, derives one from the machine and the folder's path, so that it stays the same if
+    /// the folder is lost.
     pub(super) fn new(leader: Leader, id: Option<String>, settings: &Scraper, is_single: bool) -> Self {
         let read = |path| fs::read_to_string(path).unwrap_or_default().trim().to_owned();
         let state = std::path::absolute(&settings.state).unwrap_or_default();
@@ -188,6 +199,7 @@ impl Poller {
             }
             WorkAnswer::Orders(orders) => {
                 for ReportedEnd { site, at } in reported {
+                    // A later run of the site may have ended since the poll was sent. That end is still to be reported.
                     if self.ended.get(&site).is_some_and(|(_, ended_at)| *ended_at == at) {
                         self.ended.remove(&site);
                     }
@@ -239,8 +251,10 @@ impl Poller {
         }
     }
 
-    /// Decides what a failed request means. Without a connection, or after a stall, another scraper may have this one's
-    /// sites.
+    /// Returns whether the scraper runs the sites of its file by itself after a failed request.
+    ///
+    /// Until the first response, it does so after a short wait. Later, it does so unless it may be the only one that is cut
+    /// off: without a connection, or after a stall, the leader may have given its sites to another scraper.
     fn goes_on_alone(&mut self, error: &AskError) -> bool {
         let first_wait = match error {
             AskError::Nobody(_) => Duration::ZERO,

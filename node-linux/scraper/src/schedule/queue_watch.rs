@@ -26,7 +26,7 @@ const FILE: &str = "queue-mark";
 
 /// Time between checks of the mark.
 const INTERVAL: Duration = Duration::from_secs(5);
-/// The same at most while the state folder fails. Each such check may publish all items.
+/// Longest time between checks while the state folder fails. They back off, because each such check may publish all items.
 const INTERVAL_MAX: Duration = Duration::from_secs(3600);
 /// Time between checks whether the broker is connected. The mark should be there as early as the first message.
 const CONNECTED_INTERVAL: Duration = Duration::from_millis(100);
@@ -43,7 +43,7 @@ const LOSS: &str = "the queue was deleted or replaced, and the known items are n
 pub(crate) struct QueueWatch<'a> {
     pub(crate) shared: &'a Shared,
     pub(crate) sites: &'a [SiteFolder],
-    /// Whether the account may not use marks.
+    /// Whether the broker has refused marks to this account. The queue is then no longer checked.
     pub(crate) is_refused: bool,
 }
 

@@ -26,7 +26,7 @@ use crate::{
     state::folder,
 };
 
-/// One of this many runs may be large.
+/// One in this many runs may be large: see `memory`.
 const RUNS_PER_LARGE_RUN: usize = 8;
 
 /// Sites from the API that get a label of their own in metrics. The others share `.other`, which is no site's name.
@@ -98,7 +98,7 @@ impl Slots {
         self.shared.settings.runs_max.saturating_sub(self.slots.len())
     }
 
-    /// Returns how many of them may be large.
+    /// Returns how many more large runs may start.
     pub(super) fn free_for_large(&self) -> usize {
         let is_large = |slot: &&Slot| slot.job.budget.is_large() || slot.grant.as_ref().is_some_and(|it| it.is_large);
         large_runs_max(&self.shared).saturating_sub(self.all().filter(is_large).count())
@@ -192,7 +192,8 @@ impl Slot {
     /// Describes the run to the leader, at its end.
     pub(super) fn ended(&self) -> Ended {
         let outcome = self.job.outcome.get();
-        // A tracked product gets its price and its alert only with a result.
+        // A tracked product gets its price and its alert only with a result. So a check that has delivered no result is
+        // reported as stopped.
         let is_lost_check = self.job.product.is_some() && outcome.is_none();
         let next_check = outcome.and_then(|outcome| outcome.next_check);
         Ended {

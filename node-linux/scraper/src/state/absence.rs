@@ -27,11 +27,12 @@ const DOUBT_MS: i64 = 24 * 3600 * 1000;
 /// What a run shows about the page of an item that it has not seen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Absence {
-    /// The page was read properly.
+    /// The page was read properly, and lacks the item.
     Confirmed,
-    /// It was not.
+    /// The page was not read properly, so the item may still be there.
     Doubtful,
-    /// The page has lacked it for a day, and nothing links there. That also fits a shop that is closed for maintenance.
+    /// The page has lacked the item for a day, and nothing links there. That also fits a shop that is closed for
+    /// maintenance.
     Abandoned,
     /// The settings no longer lead there.
     Dropped,
@@ -62,7 +63,7 @@ struct Destination {
 enum Redirects {
     None,
     Permanent,
-    /// At least one is.
+    /// At least one of the redirects is temporary.
     Temporary,
 }
 
@@ -108,7 +109,10 @@ impl Evidence<'_> {
         if is_abandoned { Absence::Abandoned } else { Absence::Doubtful }
     }
 
-    /// If nothing links to the page any more, the last page on the way to it must have done the work of a list.
+    /// Judges an item by the chain of pages that has led to it, such as start page, category and product page.
+    ///
+    /// The last page of the chain that this run has reached decides. If that is not the item's own page, nothing links there
+    /// any more. The absence is then confirmed only if that last page still works as a list, or is missing.
     fn by_route(&self, sighting: &Sighting) -> Absence {
         let is_confirmed = match self.history.ancestors(sighting.page_id).find(|it| self.routes.contains_key(it)) {
             Some(page_id) if page_id == sighting.page_id => self.has_left(page_id),
@@ -125,6 +129,7 @@ impl Evidence<'_> {
     /// Returns whether the answer of a page says that the items which it lacks have left it.
     fn has_left(&self, page_id: PageId) -> bool {
         self.answer(page_id).is_some_and(|Destination { status, redirects, .. }| match status {
+            // More items without a key than before may be known items whose key has vanished.
             PageStatus::Read { has_items: true, keyless, .. } => {
                 self.history.keyless(page_id).is_none_or(|before| keyless <= before)
             }

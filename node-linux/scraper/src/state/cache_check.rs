@@ -16,7 +16,7 @@ use crate::{
 pub(crate) struct CacheCheck {
     /// Sorted by `key`.
     items: Vec<StoredItem>,
-    /// Their pages.
+    /// The pages of those items.
     pages: HashSet<PageId>,
     /// Pages that are fetched in any case.
     doubted: HashSet<PageId>,
@@ -57,7 +57,8 @@ impl CacheCheck {
         cache_check
     }
 
-    /// Returns whether a page has nothing to publish. The second crawl of a run checks the items that it lacks.
+    /// Returns whether a cached page may replace a request, because it has nothing to publish. If it lacks some of its
+    /// stored items, the second crawl of the run checks those.
     pub(crate) fn allows(&self, page_id: PageId, content: &PageContent) -> bool {
         let lacks_all_items = content.items.is_empty() && self.pages.contains(&page_id);
         !lacks_all_items
@@ -65,6 +66,8 @@ impl CacheCheck {
             && content.items.iter().all(|found| self.has(found, page_id))
     }
 
+    /// Returns whether the ledger has an item as the cached page shows it, or has it from a page that takes precedence: the
+    /// item's own page, or one in another language.
     fn has(&self, found: &FoundItem, page_id: PageId) -> bool {
         let item = &found.item;
         if found.placement == Placement::Mentioned && self.pages.contains(&PageId::from_text(&item.url)) {

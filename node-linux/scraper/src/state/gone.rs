@@ -42,6 +42,7 @@ pub(crate) struct Unseen {
 /// An unread item. The order puts those of start pages first, and among equals those that are not gone.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct RankedItem {
+    /// Whether the item belongs to another page than a start page.
     is_linked: bool,
     is_gone: bool,
     id: Hash128,
@@ -61,11 +62,13 @@ pub(crate) fn absent(diff: &RunDiff, evidence: &Evidence<'_>, may_retire: bool) 
         (*id, published, is_listed, evidence.absence(*id, published))
     });
     let unseen: Vec<_> = unseen.collect();
-    // After a while, a list with an unreadable page has probably become shorter.
+    // The items of a list may have moved to a page of it that cannot be read. So while one listed item is in doubt, none is
+    // gone. After a day, the list has probably become shorter, and that doubt ends.
     let list_is_in_doubt = unseen.iter().any(|(_, published, is_listed, absence)| {
         *is_listed && evidence.is_recent(published) && *absence == Absence::Doubtful
     });
     let all_pages_are_read = !evidence.has_blank_page();
+    // A shop that is closed for maintenance shows few products. It counts as open if the run has seen at least half.
     let is_shop_open = unseen.len() <= seen.ids().count();
     let mut absent = Absent::default();
     for (id, _, is_listed, absence) in unseen {

@@ -1,4 +1,14 @@
 //! Recognises a known product at another URL: after it has moved, and in another language.
+//!
+//! A product with a new id has *moved* if exactly one known item has its `StableKey`, this run has not seen that item, and:
+//!
+//! - the key is a GTIN, a SKU or a number in the URL, and the old page is vacant, or nothing links to it any more; or
+//! - the key is only the name, and the old page redirects to the new one, or is unlinked and shows the same values.
+//!
+//! A page is *vacant* if it is missing, shows no item or redirects, or if a complete crawl has found no link to it.
+//!
+//! A product is a *translation* if its page names a page in another language that has the same *offer*: the same GTIN or
+//! SKU, and the same price.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -31,7 +41,7 @@ pub(crate) struct Identities {
     stored: Option<Stored>,
     /// The offers of this run on pages that exist in other languages.
     offers: HashSet<(PageId, u64)>,
-    /// What the known pages show to which nothing links any more. Many shops still answer at a product's former address.
+    /// The values on each known page to which nothing links any more. Many shops still answer at a product's former address.
     unlinked: HashMap<PageId, HashSet<ValuesHash>>,
 }
 
@@ -59,6 +69,7 @@ impl PageStates {
         let mut states = Self { is_complete, ..Self::default() };
         for (&page_id, route) in routes {
             match route.status {
+                // A page to which nothing links is not occupied, so `is_vacant` takes it for vacant.
                 PageStatus::Read { has_items: true, .. } if is_complete && !route.is_linked => {}
                 PageStatus::Unread | PageStatus::Read { has_items: true, .. } => drop(states.occupied.insert(page_id)),
                 PageStatus::Read { .. } | PageStatus::Missing => drop(states.vacant.insert(page_id, None)),
@@ -148,6 +159,7 @@ impl Stored {
         let mut by_key = HashMap::new();
         seen::each_earlier(folder, |item| {
             if let Some(id) = item.id.parse().ok().filter(|id| ledger.published.contains_key(id)) {
+                // A second item with the same key turns the entry into none for good.
                 by_key.entry(stable_key(&item).hash).or_insert(Some(id)).take_if(|other| *other != id);
             }
         })?;

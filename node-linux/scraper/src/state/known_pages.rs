@@ -19,7 +19,7 @@ use crate::{
 /// The URL of each item, as the file of seen items has it.
 pub(crate) type Addresses = HashMap<Hash128, Box<str>>;
 
-/// Empty unless the crawl looks for products by itself.
+/// The known product pages of a site. Empty unless the crawl looks for products by itself.
 #[derive(Debug, Default)]
 pub(crate) struct KnownPages {
     pub(crate) pages: HashMap<PageId, KnownPage>,

@@ -17,7 +17,7 @@ use crate::{
 /// Items that a site has not shown for this long are forgotten.
 const UNSEEN_AGE_MAX_MS: i64 = 90 * 24 * 3600 * 1000;
 
-/// Most items that the last run did not see. Beyond that, those that were seen first are forgotten.
+/// Most items that the last run did not see. Beyond that, those that have been unseen longest are forgotten.
 const UNSEEN_MAX: usize = 100_000;
 
 /// The content of the journal.
@@ -130,14 +130,18 @@ impl Ledger {
         self.published.contains_key(&id) || self.aliases.contains_key(&id)
     }
 
-    /// Compares an item with its last published state, and records it. The journal must not be compacted until every
-    /// publication is confirmed. If the item `may_move`, the same values on another page are no change.
+    /// Compares an item with its last published state, and records it. If the item `may_move`, the same values on another
+    /// page are no change.
     ///
-    /// The message id depends on the item, its content and the previous message. A retry has the same id, while a price
-    /// that rises and falls back gives three messages. So does an item that returns after it was forgotten. The time is
-    /// later than that of the previous message, unless that is far ahead of the database's clock, because the database
-    /// keeps the latest state. For the same reason, an item that may have been gone is later than the start of every
-    /// run.
+    /// The journal must not be compacted until every publication is confirmed.
+    ///
+    /// The message id depends on the item, its content and the previous message. So a retry has the same id, while a price
+    /// that goes from 10 to 12 and back to 10 gives three ids. For an item that the ledger lacks, `forgot_at_ms` stands in
+    /// for the previous message, so that an item which returns after it was forgotten gets a new id too.
+    ///
+    /// The database keeps the state with the latest time. So the message's time is later than that of the previous message,
+    /// unless that is far ahead of the database's clock. For the same reason, the time of a new or gone item is later than
+    /// the start of this run, and thus of every run that may have reported it as gone.
     pub(crate) fn record(&mut self, id: Hash128, mut item: Item, sighting: Sighting, may_move: bool) -> ItemDiff {
         let content = Hash128::from_content(&item);
         let before = self.published.get(&id);

@@ -38,13 +38,15 @@ pub(super) const FORMER_FILE: &str = "former";
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct CachedPage {
     pub(crate) validators: Validators,
-    /// The time that the sitemap gave, and when the page was fetched in full, in milliseconds since the Unix epoch.
+    /// The `lastmod` that the sitemap gave, in milliseconds since the Unix epoch.
     pub(crate) modified_at_ms: Option<i64>,
+    /// When the page was fetched in full, in milliseconds since the Unix epoch.
     pub(crate) fetched_at_ms: i64,
     /// When a 304 has last confirmed the time of the sitemap.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) confirmed_at_ms: Option<i64>,
-    /// The latest wish for a run that the full fetch has served.
+    /// When a user had last asked for a run, as by "Check now", at the time of the full fetch. If a user asks again, the
+    /// page expires.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) wanted_at_ms: Option<i64>,
     pub(crate) content: PageContent,
@@ -79,7 +81,8 @@ pub(crate) struct PageDigest {
 }
 
 impl PageDigest {
-    /// FNV takes an eighth of the time to read a real page, so it is computed only `for_former_cache`.
+    /// Returns the digest of a page. The FNV hash costs an eighth of the time that reading a real page takes, so it is
+    /// computed only `for_former_cache`.
     pub(crate) fn new(body: &[u8], content: &PageContent, for_former_cache: bool) -> Self {
         Self {
             checksum: Some((body.len() as u64) << 32 | u64::from(crc32fast::hash(body))),
@@ -211,6 +214,7 @@ impl PageCache {
         if size <= SIZE_MAX && size <= 2 * wanted {
             return Ok(());
         }
+        // Known pages come first, so that the limit drops the others. Within each group, the file is read in its order.
         lines.sort_unstable_by_key(|(known, span)| (!known, span.offset));
         let temporary = self.path.with_added_extension("part");
         let mut kept = Spool::new(temporary.clone());

@@ -3,6 +3,14 @@
 //!
 //! The version is recorded among the cached pages. Releases up to 0.2.1 delete what they do not know there, so the
 //! record is missing whenever one of them has had the last run. The site's notes in the database have a copy.
+//!
+//! When a run finds another version in the record:
+//!
+//! 1. The page cache is set aside as the *former* cache, and all present items become *outdated*.
+//! 2. An outdated item that differs gets a `Cause`. That is `Reader` if its page has the same bytes as in the former cache,
+//!    where it gave the stored values. Otherwise it is `Unknown`, because the site may have changed too.
+//! 3. An item stops being outdated when a run has seen it, or when it is gone. With the last one, the former cache is
+//!    deleted.
 
 use std::{
     collections::{BTreeSet, HashMap, HashSet},
@@ -32,7 +40,8 @@ use crate::{
     page::Validators,
 };
 
-/// Time after the upgrade in which a broken list may heal, or runs that are cut may get through the shop.
+/// Time after the upgrade for which `UnaskedItems` are kept. Within it, a broken list may heal, or runs that a limit cuts
+/// may get through the shop.
 const UNASKED_MS: i64 = 14 * 24 * 3_600_000;
 
 /// Which version has read a site.
@@ -60,7 +69,8 @@ struct UnaskedItems {
 pub(crate) struct ReaderUpgrade {
     folder: PathBuf,
     record: ReaderRecord,
-    /// Whether the folder has more than a record without outdated items.
+    /// Whether the folder had a former cache, outdated items or unasked items when it was opened. Then `finish` must write
+    /// the record.
     is_unfinished: bool,
     cache: Arc<PageCache>,
     former: Option<PageCache>,

@@ -173,7 +173,8 @@ impl RouteHistory {
         Ok(StoredRoutes { pages, distrust })
     }
 
-    /// Returns a page and those that have led to it, up to a start page if the whole way is known.
+    /// Returns a page and those that have led to it, up to a start page if the whole way is known. The length is limited, so
+    /// that parents which form a loop cannot make it endless.
     pub(crate) fn ancestors(&self, page_id: PageId) -> impl Iterator<Item = PageId> {
         std::iter::successors(Some(page_id), |page_id| self.pages.get(page_id)?.parent).take(self.pages.len() + 1)
     }

@@ -66,7 +66,8 @@ impl SeenItems {
         EarlierItems::scan(&self.path, wanted)
     }
 
-    /// Returns whether the items are few, and the file of earlier runs has all of them as they are now.
+    /// Returns whether the file of earlier runs has all seen items as they are now, so that it need not be replaced. Returns
+    /// false without looking if the items have outgrown the spool's buffer.
     pub(crate) fn are_stored(&self, ledger: &Ledger) -> io::Result<bool> {
         if self.spool.has_file() {
             return Ok(false);

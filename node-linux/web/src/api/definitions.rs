@@ -251,7 +251,7 @@ fn expected(headers: &HeaderMap) -> Result<Expected, Problem> {
         (None, None) => Some(Expected::Anything),
         (None, Some(tag)) => (tag == "*").then_some(Expected::Absent),
         (Some(tag), None) if tag == "*" => Some(Expected::Present),
-        // Another tag is that of no version.
+        // A tag that is no number stands for version 0, which no stored definition has, so that the condition fails.
         (Some(tag), None) => Some(tag.to_str().ok().and_then(version).unwrap_or(Expected::Version(0))),
         (Some(_), Some(_)) => None,
     }

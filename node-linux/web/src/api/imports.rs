@@ -215,6 +215,7 @@ async fn add(web: &WebState, wanted: Vec<WantedSite>, mut left_out: Vec<Omission
             Ok(())
         };
         let names: Vec<_> = names.iter().map(String::as_str).collect();
+        // `put_all` never refuses: it moves each refused site to `left_out`. So only the database's error matters.
         let _ = web.database.edit_definitions(&fence, kind, &names, put_all).await.map_err(failed)?;
     }
     Ok(ImportReport { added: sites.into_iter().map(|new| new.name).collect(), left_out })
@@ -243,7 +244,8 @@ fn prepare(wanted: WantedSite, names: &mut SiteNames, config: &Config) -> Result
     let WantedSite { mut site, rule, paused, title, variant } = wanted;
     let is_product = site.has_only_products();
 
-    // Who names a site may mean another spelling to be another site.
+    // Another spelling of a tracked product's URL counts as that product, unless the request names the new site. Then the
+    // user may want a second site.
     let same_product = names.product_at(&url).filter(|_| is_product && site.name.is_none());
     if let Some(name) = names.site_at(&url).or(same_product) {
         return Err(Omission { tracked_by: Some(name.clone()), ..omit(format!("the site {name} tracks it already")) });

@@ -156,6 +156,7 @@ async fn try_rule(web: &WebState, mut rule: Rule) -> Result<RuleTrial, DatabaseE
     let needed = dry_run::needed_items(&rule, &changes);
     let (items, is_cut) = web.database.first_items_with_ids(&needed).await?;
     let items: HashMap<_, _> = items.into_iter().map(|item| (item.id.clone(), item)).collect();
+    // Not all needed items were read, because they are too large. Leave out the changes whose item is missing.
     if is_cut {
         changes.retain(|change| items.contains_key(&change.item_id) || !needed.contains(&change.item_id));
     }

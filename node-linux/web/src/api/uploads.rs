@@ -95,7 +95,8 @@ async fn store(
     let file = NewFile { path: path.clone(), modified_at_ms, content_type, sha256: sha256.clone(), content };
     let write = Box::pin(web.database.store_file(&fence, &file, None));
     web.writes.observe(WriteKind::File, &fence, write).await.map_err(failed)?;
-    // No listing of an FTP server will end its entry in the ledger.
+    // A file's entry in the ledger is marked as gone when the FTP server no longer lists the file. An upload was never on
+    // that server, so its entry is marked at once.
     web.database.mark_gone(&fence, &[state]).await.map_err(failed)?;
     if let Some(feed) = feed.filter(|feed| feeds.is_active(feed)) {
         let file = FetchedFile { path: file.path, sha256: file.sha256, modified_at_ms, stored_at_ms: modified_at_ms };

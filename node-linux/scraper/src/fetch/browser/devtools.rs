@@ -124,7 +124,7 @@ impl DevTools {
 /// Opens a WebSocket (RFC 6455, 4.1).
 async fn upgrade(mut url: Url) -> Result<Upgraded, String> {
     let client = Client::builder().no_proxy().tls_certs_only([]).build().map_err(cause)?;
-    // Chromium refuses every other name.
+    // Chromium refuses a header `Host` with any other name than `localhost`.
     let get = |url: &Url| client.get(url.clone()).header(HOST, "localhost");
     if url.scheme() == "ws" {
         url.set_scheme("http").map_err(|()| "not an address")?;

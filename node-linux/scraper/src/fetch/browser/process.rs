@@ -23,7 +23,7 @@ use super::{NO_BYPASS, NO_PROXY, RenderError, devtools::DevTools};
 /// Most memory of a browser's processes, in bytes, without the files that they map.
 const BROWSER_MEMORY_MAX: u64 = 1024 * 1024 * 1024;
 
-/// Time between two measurements of it.
+/// Time between two measurements of a browser's memory.
 const MEASURE_EVERY: Duration = Duration::from_millis(200);
 
 /// Attempts to delete a profile. A process that is being killed may still add a file.
@@ -86,7 +86,7 @@ impl Process {
         RenderError::Limit(BROWSER_MEMORY_MAX >> 20, "MiB of memory")
     }
 
-    /// Adds to a failure why the browser says that it has ended.
+    /// Adds to a failure the line of the browser's log that most likely tells why the browser has ended.
     pub(super) fn explain(&self, error: RenderError) -> RenderError {
         let RenderError::Failed(reason) = &error else { return error };
         let log = File::open(self.profile.log()).and_then(|log| io::read_to_string(io::Read::take(log, 64 * 1024)));

@@ -40,8 +40,11 @@ const PAGE_REQUESTS_MAX: usize = 250;
 /// Most bytes of these requests and their responses.
 const PAGE_TRAFFIC_MAX: usize = 32 * 1024 * 1024;
 
-/// Steps by which the page's clock advances, in milliseconds, until one changes nothing. That clock skips waits, and
-/// stands still during requests. So timers cost no time, and the pace makes no script give up.
+/// Steps by which the page's virtual clock advances, in milliseconds. The page is read after the first step that leaves its
+/// HTML unchanged, or after the last.
+///
+/// That clock skips waits, and stands still during requests. So timers cost no real time, and no script times out while its
+/// request waits for the site's delay.
 const CLOCK_STEPS_MS: [u32; 6] = [5000, 500, 500, 500, 500, 500];
 
 /// Real time after each step, for workers and animation frames.
@@ -120,7 +123,7 @@ struct Tab<'a> {
     in_flight: JoinSet<Relayed>,
     requests: usize,
     traffic: usize,
-    /// It runs out only while no request is on its way.
+    /// What is left of `BROWSER_TIME_MAX`. Only the time in which no request is on its way counts.
     time_left: Duration,
     warnings: BTreeSet<String>,
     lacks_own_response: bool,
@@ -232,7 +235,8 @@ impl Tab<'_> {
         }
     }
 
-    /// Answers requests until a message is the wanted one, or until there has been none for the time `idle_time`.
+    /// Answers the page's requests until a message from the browser `is_wanted`, and returns that message. Returns none when
+    /// no request has been on its way for `idle_time`.
     async fn serve(
         &mut self,
         is_wanted: impl Fn(&Incoming) -> bool,
@@ -320,7 +324,8 @@ impl Tab<'_> {
         self.fulfill(id, &response).await
     }
 
-    /// Fetches a style sheet only if the browser checks its content.
+    /// Fetches a style sheet only if its link has the attribute `integrity`, for which the browser would refuse an empty
+    /// substitute. If the HTML does not tell, asks the page, and `handle` acts on the reply.
     async fn catch_style(&mut self, style: Caught) -> Result<(), RenderError> {
         if style.redirected_request_id.is_some() || self.integrity_links.mention(&style.request.url) {
             return self.forward(style).await;

@@ -68,7 +68,8 @@ impl FetchedPage {
     pub(super) async fn unpack(mut self, size_max: usize) -> Result<Self, Failure> {
         let Some(codings) = self.codings.take() else { return Ok(self) };
         let packed = Bytes::from(std::mem::take(&mut self.body));
-        // Most pages fit into a medium reservation, and more of those are available.
+        // The plain size is not known in advance. Most pages fit into a medium reservation, of which more are available. So
+        // try that size first, and decompress again with the full limit only if the page is longer.
         for size in [size_max.min(MEDIUM_BODY_SIZE_MAX), size_max] {
             self.reservation.grow(size).await;
             let permit = memory::parse_permit(packed.len()).await;

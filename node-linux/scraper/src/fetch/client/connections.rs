@@ -55,7 +55,7 @@ impl Connections {
         self.renewed.get().unwrap_or(&self.first)
     }
 
-    /// Returns whether a request may get a connection of an earlier run.
+    /// Returns whether the clients are those of an earlier run, whose idle connections may have died since.
     pub(super) fn are_inherited(&self) -> bool {
         self.is_first_inherited && self.renewed.get().is_none()
     }

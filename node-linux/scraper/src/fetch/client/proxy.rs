@@ -44,6 +44,7 @@ impl Proxies {
     }
 
     fn new(http: Choice, https: Choice, exceptions: &str) -> Self {
+        // The matcher only tells which hosts are in `NO_PROXY`. It needs some proxy for that, which is never contacted.
         Self { http, https, exceptions: Matcher::builder().all("proxy.invalid").no(exceptions).build() }
     }
 

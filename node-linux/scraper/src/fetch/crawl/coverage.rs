@@ -1,4 +1,12 @@
 //! Collects the signs that a crawl sees only a part of a shop, although no page has failed.
+//!
+//! The signs are:
+//!
+//! - More than a tenth of the products are known only from earlier runs: no list or sitemap leads to them any more.
+//! - A list with products continues only by a button such as "Load more".
+//! - The search has ended with links that it has not followed.
+//!
+//! The last two do not count if the sitemaps lead to products, and no link has led to a product that they lack.
 
 use std::{collections::HashSet, fmt};
 
@@ -14,7 +22,7 @@ use crate::{
     state::routes::PageStatus,
 };
 
-/// The lists and sitemaps count as broken if they lack more than one of this many products. Every shop has a few products
+/// The lists and sitemaps count as broken if they lack more than one in this many products. Every shop has a few products
 /// that it no longer lists.
 const PRODUCTS_PER_UNLINKED: usize = 10;
 
@@ -23,9 +31,10 @@ const SCRIPTED_LISTS_MAX: usize = 100;
 
 #[derive(Default)]
 pub(super) struct Coverage {
-    /// The pages with a product.
+    /// The number of pages with a product.
     products: usize,
-    /// Those that nothing had led to. Sitemaps and lists often leave out what is sold out, so that is not among them.
+    /// The product pages that were visited only because earlier runs know them. Sold-out products are not among them,
+    /// because sitemaps and lists often leave those out.
     unlinked: Vec<PageId>,
     /// The first product that a link has led to, although sitemaps work.
     unlisted: Option<Url>,
@@ -112,7 +121,8 @@ impl Crawl<'_> {
         }
     }
 
-    /// Notes that earlier releases did not find a page, if that `is_so` for it or for the page that has led there.
+    /// Notes a page as one that earlier releases did not find: if the caller says that this `is_so`, or if they did not find
+    /// the page that has led there.
     pub(super) fn note_overlooked(&mut self, page_id: PageId, is_so: bool) {
         let parent = self.frontier.routes.get(&page_id).and_then(|route| route.parent);
         if is_so || parent.is_some_and(|parent| self.was_overlooked(parent)) {

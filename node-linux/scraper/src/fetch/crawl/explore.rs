@@ -60,7 +60,7 @@ pub(super) struct Exploration {
     product_paths: HashSet<PageId>,
     /// The visits that have shown no product.
     pages_without_product: usize,
-    /// Those of them that have followed a link.
+    /// The visits without a product that have followed a link.
     links_without_product: usize,
     /// The pages with a product: the known ones, and those that this run has found.
     products: usize,

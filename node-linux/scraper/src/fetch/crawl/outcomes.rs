@@ -92,7 +92,7 @@ impl Crawl<'_> {
         page_items
     }
 
-    /// Queues the targets of links. Returns whether one of them is new, or has shown an item before.
+    /// Queues the targets of links. Returns whether one of the targets is new, or has shown an item in an earlier run.
     pub(super) fn follow(&mut self, links: impl IntoIterator<Item = (Url, Via)>, parent: PageId) -> bool {
         let plan = self.plan();
         let mut leads_on = false;
@@ -174,7 +174,8 @@ impl Crawl<'_> {
             self.reach_limit("page_size", sentence, Some(&target.url));
         }
 
-        // A login or a contact form may have a challenge, too.
+        // A login or a contact form may have a challenge, too. So warn only about a page that continues a list, or that
+        // probably has a product.
         let is_wanted = || self.history.item_pages.contains(&target.page_id) || looks_like_a_product(&target.url);
         if content.obstacle == Some(Obstacle::Block) && (target.via == Via::Next || is_wanted()) {
             self.is_partial |= self.context.plan.next.is_none() && target.via == Via::Next;

@@ -26,8 +26,9 @@ const SITEMAPS_MAX: usize = 1000;
 /// The sitemaps of a run.
 #[derive(Default)]
 pub(super) struct Sitemaps {
-    /// Those that are not read yet. They are read when no page waits, so that the pages of only one are in memory.
+    /// The sitemaps that are not read yet. The next is read when no page waits, so that the pages of only one are in memory.
     waiting: VecDeque<QueuedSitemap>,
+    /// The number of sitemaps that robots.txt, a guess or an index has added.
     known: usize,
 }
 
@@ -73,6 +74,7 @@ impl Crawl<'_> {
     }
 
     fn add_sitemaps(&mut self, base: &Url, mut links: Vec<Box<str>>, is_named: bool, parent: PageId) {
+        // Sitemaps with "produ" in their path come first (`false` sorts first), such as `/sitemap_products_1.xml`.
         links.sort_by_key(|link| !link.splitn(4, '/').last().is_some_and(|path| path.contains("produ")));
         for url in links.iter().filter_map(|link| normalize(base, link)) {
             if self.sitemaps.known >= SITEMAPS_MAX {
@@ -90,7 +92,8 @@ impl Crawl<'_> {
         let mut fetched = self.fetch_sitemap(url).await;
         let is_large = |sitemap: &Sitemap| sitemap.len().max(sitemap.addresses_size / 256) / 2 > SMALL_ITEMS_MAX;
         if matches!(&fetched, Ok(Some((sitemap, _))) if is_large(sitemap)) && !self.context.budget.try_enlarge() {
-            // The entries of many waiting runs would fill the memory.
+            // This run must wait until it may be large. It drops the sitemap meanwhile and fetches it again, because the
+            // entries of many waiting runs would fill the memory.
             drop(fetched);
             self.context.budget.enlarge().await;
             fetched = self.fetch_sitemap(url).await;
@@ -119,7 +122,8 @@ impl Crawl<'_> {
         }
         self.frontier.record(page_id, PageStatus::Read { has_items: false, leads_on, keyless: 0 });
         self.add_sitemaps(url, sitemaps, true, page_id);
-        // A run that a limit cuts has then read the pages that changed last.
+        // The pages that changed last come first, so that a run which a limit cuts has read those. Pages without a time come
+        // last.
         pages.sort_by_key(|(_, modified_at_ms)| std::cmp::Reverse(*modified_at_ms));
         let plan = self.plan();
         for (url, at_ms) in pages.into_iter().filter_map(|(url, at_ms)| Some((Url::parse(&url).ok()?, at_ms))) {

@@ -48,7 +48,8 @@ impl Revisits {
         self.others.iter().filter_map(|(_, page_id)| Some(&self.waiting.get(page_id)?.target))
     }
 
-    /// Lets a page wait. Returns false if it or another must be left to a later run.
+    /// Lets a page wait. If its kind then exceeds `capacity`, the page that was visited last is left to a later run, and
+    /// this returns false.
     pub(super) fn push(&mut self, revisit: Revisit) -> bool {
         let page_id = revisit.target.page_id;
         let kind = if revisit.target.via == Via::Known { &mut self.products } else { &mut self.others };
@@ -62,7 +63,8 @@ impl Revisits {
     /// Notes a way to a page. Returns whether the page waits.
     pub(super) fn link(&mut self, page_id: PageId, via: Via, parent: Option<PageId>) -> bool {
         let Some(revisit) = self.waiting.get_mut(&page_id) else { return false };
-        // Only a sitemap has the time of the last change.
+        // Any link replaces `Via::Known`. A sitemap also replaces a link, because only a sitemap has the time of the last
+        // change.
         if revisit.target.via == Via::Known || matches!(via, Via::Sitemap(_)) {
             revisit.target.via = via;
             revisit.parent = parent.unwrap_or(revisit.parent);

@@ -20,9 +20,11 @@ use crate::WebState;
 
 /// Bytes of a download that are held in memory.
 const PART_LEN: u32 = 64 * 1024;
-/// Bytes that a download with a permit of [`READ_AHEAD`] holds. SQLite reads a whole file to return any part of it.
+/// Bytes that a download with a permit of [`READ_AHEAD`] holds. SQLite reads a whole file to return any part of it, so fewer
+/// and larger reads are much cheaper.
 const READ_AHEAD_LEN: u32 = 4 * 1024 * 1024;
-/// Downloads that read ahead. The others go on without, so that slow clients neither block them nor fill the memory.
+/// Permits to read ahead. A download that gets none reads `PART_LEN` at a time instead of waiting, so that slow clients
+/// neither block other downloads nor fill the memory.
 static READ_AHEAD: Semaphore = Semaphore::const_new(4);
 
 /// Under which name a content is downloaded.

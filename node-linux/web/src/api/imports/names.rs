@@ -14,14 +14,15 @@ const NAME_SIZE_MAX: usize = 56;
 
 /// The names and the addresses that are in use.
 pub(super) struct SiteNames {
-    /// As file names.
+    /// The names in use, in their form as file names.
     taken: HashSet<String>,
     /// Sites by their start pages.
     by_page: HashMap<Url, String>,
-    /// Tracked products, and removed ones, by [`page_url::key`].
+    /// The names of the tracked products, by [`page_url::key`].
     tracked: HashMap<String, String>,
+    /// The names of the removed products, by the same key.
     removed: HashMap<String, String>,
-    /// The names of removed products. Another address would inherit their history.
+    /// The names of removed products. None is suggested for another address, which would inherit the product's history.
     reserved: HashSet<String>,
 }
 

@@ -249,7 +249,8 @@ impl Table {
         let headings = rows.drain(..first).next_back().filter(|headings| headings.len() > 1);
         let named = headings.as_ref().and_then(|headings| column(headings, &URL_HEADINGS));
         let address = page_column(headings.as_ref(), &rows, named)?;
-        // A URL may have commas and semicolons of its own. If it comes first, what follows may be a part of it.
+        // A URL may have commas and semicolons of its own, so what follows a URL in the first column may be a part of it.
+        // Without headings, such a text is a table only if its rows all have two cells, and a second cell has several words.
         let has_words = |row: &StringRecord| row.len() == 2 && row.get(1).is_some_and(|cell| cell.contains(' '));
         let is_even = rows.iter().all(|row| Some(row.len()) == rows.first().map(StringRecord::len));
         let is_table = headings.is_some() || address > 0 || (is_even && rows.len() > 1 && rows.iter().any(has_words));
@@ -273,6 +274,9 @@ fn page_column(headings: Option<&StringRecord>, rows: &[StringRecord], named: Op
         let is_about_product = PAGE_WORDS.iter().any(|word| heading.contains(word));
         // The products of a brand share its page.
         let is_shared = 2 * urls.len() <= rows.len().min(COMPARED_ROWS_MAX);
+        // The least tuple wins, and `false` is less than `true`. So prefer, in this order: a column without pictures, one
+        // with a heading such as `url`, one with a heading about products, one without a host for pictures, one whose URLs
+        // mostly differ, and the leftmost.
         (is_named || !urls.is_empty()).then_some((
             is_media,
             !is_named,

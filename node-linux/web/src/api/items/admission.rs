@@ -1,4 +1,8 @@
 //! Limits the memory of all requests with items together. A request waits until its share is free.
+//!
+//! A request takes two *shares*, one after the other: one for the bytes of its body, before that is read, and one for its
+//! JSON values, before its entries are parsed. A request is *light* if its entries are within `Weight::STEP_MAX`. A *heavy*
+//! one takes the `HeavyPermit` as its second share, so heavy requests are parsed one at a time.
 
 use std::time::Duration;
 

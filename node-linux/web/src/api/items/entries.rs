@@ -66,7 +66,8 @@ fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Box<RawV
     Box::deserialize(deserializer).map(Some)
 }
 
-/// A request has room for millions of short entries. Those beyond the limit are only counted.
+/// The entries of a request as text. A body has room for millions of short entries, so those beyond the limit are only
+/// counted.
 #[derive(Default)]
 struct RawEntries {
     first: Vec<Box<RawValue>>,
@@ -194,7 +195,8 @@ fn parse<'a, T: Deserialize<'a>>(member: &str, json: &'a [u8]) -> Result<T, Stri
     Ok(value)
 }
 
-/// Leaves out line and column, which count from the start of the entry.
+/// Returns an error with the index of its entry. Leaves out serde's line and column, which count from the start of the
+/// entry, and not of the body.
 fn at(index: usize, error: &str) -> String {
     let error = error.rsplit_once(" at line ").map_or(error, |(error, _)| error);
     format!("items[{index}]: {error:.1000}")

@@ -145,7 +145,8 @@ fn new_address(writer: &Writer<'_>, site: &TrackedSite, text: &str) -> Result<Ur
 fn conditions(product: &ProductView, request: &AlertRequest) -> Result<ProductAlert, Problem> {
     let currency = product.price.as_ref().map(|price| price.currency.as_str());
     let target = match request.target.as_deref().map(str::trim).filter(|text| !text.is_empty()) {
-        // The shop may return to the currency of this target.
+        // An unchanged target is kept without parsing. It may have another currency than the price, and the shop may return
+        // to that currency.
         text if text == product.alert.target.as_ref().map(target_text).as_deref() => Ok(product.alert.target.clone()),
         text => text.map(|text| parse_target(text, currency)).transpose(),
     };
