@@ -1,8 +1,7 @@
 #!/usr/bin/env -S python3 -B
 """Measures what long histories cost: to store the readings of sensors, and to show and export those of one sensor.
 
-Three processes `symphony serve` take turns with the same work. One uses SQLite, and two use PostgreSQL. In one of
-these, the index of each item's changes lacks their ids, which shows what the ids cost and what they save.
+Two processes `symphony serve` take turns with the same work. One uses PostgreSQL, and the other SQLite.
 """
 
 import argparse
@@ -30,8 +29,6 @@ REQUESTS = 3
 POSTED_AT_ONCE = 500
 MINUTE_MS = 60_000
 YEAR_AGO_MS = int(time.time() * 1000) - 365 * 24 * 60 * MINUTE_MS
-
-WITHOUT_IDS = "DROP INDEX changes_by_item; CREATE INDEX changes_by_item ON changes_packed (item_id)"
 
 
 def psql(url: str, script: str) -> str:
@@ -103,9 +100,10 @@ def message(sensor: str, minute: int) -> dict[str, object]:
 
 
 def table_row(what: str, values: list[float], unit: str) -> Row:
-    """Returns a row with a value of each process, and the ratio of the first two. 0 stands for no value."""
-    with_ids, without_ids, sqlite = (figure(value, unit) if value else MISSING for value in values)
-    return [what, with_ids, without_ids, f"{values[0] / values[1]:.2f}", sqlite]
+    """Returns a row with the value of each process, and their ratio. 0 stands for no value."""
+    postgres, sqlite = values
+    ratio = f"{postgres / sqlite:.2f}" if postgres and sqlite else MISSING
+    return [what, *(figure(value, unit) if value else MISSING for value in values), ratio]
 
 
 def cost_rows(what: str, costs: list[list[Cost]], unit: str, factor: float = 1) -> list[Row]:
@@ -162,12 +160,10 @@ def main() -> None:
         parser.error(f"--changes must be at least {2 * SENSORS * ROUNDS}")
 
     with ExitStack() as stack:
-        with_ids = stack.enter_context(postgres_url())
-        without_ids = stack.enter_context(postgres_url())
-        servers = [Serve(options.symphony.resolve(), stack, url) for url in (with_ids, without_ids, None)]
-        psql(without_ids, WITHOUT_IDS)
+        postgres = stack.enter_context(postgres_url())
+        servers = [Serve(options.symphony.resolve(), stack, url) for url in (postgres, None)]
 
-        table: list[Row] = [["what", "PostgreSQL", "without ids in the index", "ratio", "SQLite"]]
+        table: list[Row] = [["what", "PostgreSQL", "SQLite", "ratio"]]
         table += measure_storing(servers, options.changes // 2)
         table += measure_reading(servers, options.changes)
     print(markdown(table))
