@@ -45,6 +45,8 @@ def test_the_buttons_of_dev_stop_the_leader_and_the_page_shows_the_next(browser)
                 expect(page.locator(".members .plain .figures")).to_contain_text(re.compile(r"Round trip[\d.]+ ms"))
                 expect(page.locator(".periods .bad").first).to_contain_text(re.compile(r"No leader[\d.]+ m?s.*Node \d \w+"))
                 if viewport == NARROW:
+                    rows = {link.bounding_box()["y"] for link in page.locator("header nav a:visible").all()}
+                    assert len(rows) == 1, f"the menu has several rows: {rows}"
                     inspect(page, "cluster")
                 # The button has kept the focus through all updates.
                 expect(page.locator(":focus")).to_have_text(f"Start node {old}")

@@ -340,7 +340,7 @@ async fn dev_ends_when_its_data_are_deleted_and_says_so() {
 #[tokio::test(flavor = "multi_thread")]
 async fn dev_tells_when_its_database_stalls_and_when_it_is_back() {
     let folder = tempfile::tempdir().unwrap();
-    let settings = ["--set", "scraper.every=1s", "--set", "shop.price_change_every=1s"];
+    let settings = ["--set=scraper.every=1s", "--set=shop.price_change_every=1s", "--set=mail.fault_after=2s"];
     let mut dev = Dev::start(folder.path(), "dev", &settings).await;
     let node = dev.base("web-1");
     until("items", || async { (stored(&dev.visitor, &node).await? > 0).then_some(()) }).await;
@@ -351,6 +351,7 @@ async fn dev_tells_when_its_database_stalls_and_when_it_is_back() {
         async move { output.lines().any(|line| line.contains(words)).then_some(()) }
     };
     until("a line about the stall", || says("does not answer: ")).await;
+    until("a line about the mail", || says("Problem: ")).await;
     sqlx::raw_sql("ROLLBACK").execute(&mut other).await.unwrap();
     until("a line about its end", || says(" answers, after ")).await;
     dev.process.stop();

@@ -146,6 +146,18 @@ async fn the_status_shows_the_alarm_of_a_node_that_has_lost_its_state() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_configuration_of_a_manager_is_enough_for_the_status() {
+    let cluster = NodeCluster::running(PROGRAM).await;
+    let folder = tempfile::tempdir().unwrap();
+    let [web, node] = [(); 2].map(|()| format!("127.0.0.1:{}", symphony_test_support::free_port()));
+    let nothing_local = format!("--set web.listen={web} --set node.operations={node}");
+    let command = format!("status {nothing_local} --set manager.web=['{}']", cluster.url(2));
+
+    let status = until("the status", async || success(run(folder.path(), &command))).await;
+    assert!(status.starts_with("Leader   node "), "{status}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn the_history_keeps_the_latest_500_changes() {
     let mut cluster = NodeCluster::new(PROGRAM);
     cluster.start(1);

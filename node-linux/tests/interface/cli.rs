@@ -397,6 +397,31 @@ fn the_example_is_a_valid_file() {
 }
 
 #[test]
+fn a_taken_port_is_named_by_its_setting() {
+    let taken = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = taken.local_addr().unwrap().to_string();
+
+    for (role, setting) in [("serve", "web.listen"), ("shop", "shop.listen")] {
+        let output = Place::new().run(&[role, "--listen", &address]);
+        let log = String::from_utf8(output.stderr).unwrap();
+        assert_eq!(output.status.code(), Some(1), "{log}");
+        assert!(log.contains(&format!("{address} ({setting})")), "{log}");
+    }
+}
+
+#[test]
+fn dev_ends_quietly_when_nobody_reads_its_output() {
+    let (reader, writer) = std::io::pipe().unwrap();
+    drop(reader);
+    let folder = tempfile::tempdir().unwrap();
+    let mut dev = Command::new(env!("CARGO_BIN_EXE_symphony"));
+    dev.arg("dev").current_dir(folder.path()).env_clear().envs([symphony_test_support::first_port_variable()]);
+
+    let output = dev.stdin(Stdio::null()).stdout(writer).output().unwrap();
+    assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stderr));
+}
+
+#[test]
 fn a_wrong_command_line_is_code_2() {
     let place = Place::new();
     for arguments in [&["wbe"][..], &["web", "--port", "1"], &["--set", "node.id", "web"], &["dev", "--json"], &[]] {

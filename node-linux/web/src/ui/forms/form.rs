@@ -203,6 +203,16 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_refusal_names_the_input_of_its_key() {
+        let inputs = [Input::new("start", "Start pages", Control::Lines, "")];
+        let reason = |mistake: Mistake| reason(&mistake.into(), &inputs);
+
+        assert_eq!(reason(Mistake::new("start[1]", "no URL")), "Start pages: no URL.");
+        assert_eq!(reason(Mistake::new("every", "too short")), "Every: too short.");
+        assert_eq!(reason(Mistake::without_key("start: a word of the reason")), "Start: a word of the reason.");
+    }
+
+    #[test]
     fn a_form_gives_back_what_it_shows_and_keeps_other_keys() {
         let input = |key, control| Input::new(key, "", control, "");
         let inputs = [
