@@ -58,7 +58,7 @@ impl ManagerRole {
             bearer,
             tls,
             health,
-            fault_mails: tokio::sync::watch::Sender::default(),
+            fault_mails: tokio::sync::broadcast::Sender::new(1),
         };
         role.run(listener.into(), shutdown).await
     }

@@ -4,8 +4,8 @@
 //! they share a commit.
 //!
 //! A round is not stored. It goes on while a product of the shop has a check that is running, or is due within 5 s.
-//! Each product is awaited only once. The wait also ends after 30 minutes, or if the round stands still for more than
-//! 3 minutes.
+//! Each product is awaited only once, unless a user asks for a further check meanwhile. The wait also ends after
+//! 30 minutes, or if the round stands still for more than 3 minutes.
 //!
 //! For example, a shop has 60 products, which are checked one a second from 8:00:00. The alert about the third one
 //! waits until the last result has arrived, at about 8:01:00. If the shop sends `Retry-After: 3600` halfway, the wait

@@ -32,13 +32,17 @@ impl Mistake {
     #[must_use]
     pub fn from_problem(problem: &Problem) -> Self {
         let detail = problem.detail.as_deref().unwrap_or(&problem.title);
-        let Some(key) = problem.extensions.get(KEY_MEMBER).and_then(Value::as_str) else {
-            return Self::without_key(detail);
-        };
-        match detail.strip_prefix(&Self::new(key, "").to_string()) {
+        Self::from_text(problem.extensions.get(KEY_MEMBER).and_then(Value::as_str), detail)
+    }
+
+    /// Returns the mistake that has travelled as its key and its whole text.
+    #[must_use]
+    pub fn from_text(key: Option<&str>, text: &str) -> Self {
+        let Some(key) = key else { return Self::without_key(text) };
+        match text.strip_prefix(&Self::new(key, "").to_string()) {
             Some(reason) => Self::new(key, reason),
             // A page has put its own words into the problem.
-            None => Self::without_key(detail),
+            None => Self::without_key(text),
         }
     }
 }

@@ -62,7 +62,9 @@ fn with_certificates_nothing_leaves_the_machine_unencrypted_by_default() {
 
 #[test]
 fn levels_and_modules_are_filters() {
-    for filter in ["WARN", "3", "symphony", "warn,sqlx", "symphony::web", "hyper, lapin::io_loop", "other=debug"] {
+    for filter in
+        ["WARN", "3", "symphony", "warn,sqlx", "symphony::web", "symphony_web", "hyper, lapin::io_loop", "other=debug"]
+    {
         assert_eq!(config(&set("log.filter", filter)).log.filter, filter);
     }
 }

@@ -34,7 +34,7 @@ use symphony_protocols::{
     tls::Tls,
 };
 use symphony_service::{Routes, openapi::Operation};
-use tokio::sync::watch;
+use tokio::sync::{broadcast, watch};
 use tokio_util::sync::CancellationToken;
 
 use self::{delivery::Delivery, disk::DiskWatch, memory::Memory, observer::Observer, reporter::Reporting};
@@ -54,7 +54,7 @@ pub(crate) struct FaultSettings<'a> {
     pub(crate) mailer: Option<Mailer>,
     /// The path of the state file. A manager that is started with an open database needs no such file.
     pub(crate) state_file: Option<PathBuf>,
-    pub(crate) sent_mails: watch::Sender<String>,
+    pub(crate) sent_mails: broadcast::Sender<String>,
 }
 
 /// The tasks that observe and report faults. They start before the database is open, because it may never answer.
@@ -68,8 +68,8 @@ pub(crate) struct FaultWatch {
     disk_fault: watch::Sender<Option<Fault>>,
     /// Why a mail about a fault has not left.
     pub(crate) mail_error: watch::Sender<Option<String>>,
-    /// The subject of the latest mail about a fault.
-    sent_mails: watch::Sender<String>,
+    /// The subject of each mail about a fault.
+    sent_mails: broadcast::Sender<String>,
 }
 
 impl FaultWatch {

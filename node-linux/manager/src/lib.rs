@@ -54,7 +54,7 @@ use symphony_protocols::{
 };
 use symphony_service::{listen, openapi::Tag};
 use symphony_store::Store;
-use tokio::sync::watch;
+use tokio::sync::broadcast;
 use tokio_util::sync::CancellationToken;
 
 pub use self::{
@@ -101,7 +101,7 @@ pub async fn run(
 
     // The operator must hear of a database that never answers, and see the pages meanwhile.
     let state_file = Some(config.manager.state.clone());
-    let fault_mails = watch::Sender::default();
+    let fault_mails = broadcast::Sender::new(1);
     let settings = FaultSettings {
         config: &config,
         tls: &tls,

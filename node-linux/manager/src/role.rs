@@ -18,7 +18,7 @@ use symphony_protocols::{
 use symphony_service::openapi;
 use symphony_store::Store;
 use tokio::{
-    sync::{Notify, watch},
+    sync::{Notify, broadcast, watch},
     task::{JoinError, JoinSet},
 };
 use tokio_util::sync::CancellationToken;
@@ -77,7 +77,7 @@ pub struct ManagerRole {
     /// Reports the dependencies `broker`, `database` and `leader`, and the side tasks `ftp` and `mail`.
     pub health: Health,
     /// Gets the subject of each mail about a fault. These mails are not in the database, where `dev` finds the others.
-    pub fault_mails: watch::Sender<String>,
+    pub fault_mails: broadcast::Sender<String>,
 }
 
 impl ManagerRole {

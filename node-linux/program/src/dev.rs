@@ -31,7 +31,10 @@ use symphony_scraper::{self as scraper, LatestFindings, Progress, ScrapeError, r
 use symphony_service::{ServiceError, listen};
 use symphony_shop as shop;
 use symphony_store::Store;
-use tokio::{net::TcpListener, sync::watch};
+use tokio::{
+    net::TcpListener,
+    sync::{broadcast, watch},
+};
 use tokio_util::sync::CancellationToken;
 
 use self::{list_progress::ListSources, nodes::Nodes, options::DevOptions, plan::Plan};
@@ -87,8 +90,8 @@ struct Pipeline {
     database: Store,
     progress: watch::Receiver<Progress>,
     findings: watch::Receiver<LatestFindings>,
-    /// The subject of the latest mail about a fault.
-    fault_mails: watch::Receiver<String>,
+    /// The subject of each mail about a fault.
+    fault_mails: broadcast::Receiver<String>,
     /// Cancelled when a single run of the scraper has uploaded its files.
     scraped: CancellationToken,
     /// Health of the manager.

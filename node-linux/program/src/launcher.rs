@@ -23,7 +23,7 @@ use symphony_scraper::{Connections, LatestFindings, Leader, Progress, ScrapeErro
 use symphony_service::ServiceError;
 use symphony_store::Store;
 use tokio::{
-    sync::watch,
+    sync::{broadcast, watch},
     task::{JoinError, JoinSet},
 };
 use tokio_util::sync::CancellationToken;
@@ -43,6 +43,9 @@ pub(crate) const FETCHERS: Fetchers = Fetchers {
     is_beside_scraper: true,
 };
 
+/// Most subjects of mails that wait for `dev` to print them.
+const UNPRINTED_MAILS_MAX: usize = 16;
+
 /// The tasks of one process, and the connections that they share.
 pub(crate) struct Launcher {
     pub(crate) config: Config,
@@ -51,8 +54,8 @@ pub(crate) struct Launcher {
     pub(crate) progress: watch::Sender<Progress>,
     /// The problems that the scraper's latest runs have found.
     pub(crate) findings: watch::Sender<LatestFindings>,
-    /// The subject of the latest mail about a fault.
-    pub(crate) fault_mails: watch::Sender<String>,
+    /// The subject of each mail about a fault.
+    pub(crate) fault_mails: broadcast::Sender<String>,
     broker: Arc<dyn Broker>,
     database: Store,
     tasks: JoinSet<Result<(), LaunchError>>,
@@ -66,7 +69,7 @@ impl Launcher {
             tls,
             progress: watch::Sender::default(),
             findings: watch::Sender::default(),
-            fault_mails: watch::Sender::default(),
+            fault_mails: broadcast::Sender::new(UNPRINTED_MAILS_MAX),
             broker,
             database,
             tasks: JoinSet::new(),

@@ -20,9 +20,12 @@ pub(crate) fn print(text: &str) -> ExitCode {
     }
 }
 
-/// Prints a line of a report that goes on. An error means that further lines are useless.
-pub(crate) fn print_line(line: impl Display) -> io::Result<()> {
-    writeln!(io::stdout(), "{line}")
+/// Prints a line of a report that goes on. Returns whether it has a reader: false after a closed pipe, such as that of `head`.
+pub(crate) fn print_line(line: impl Display) -> io::Result<bool> {
+    match writeln!(io::stdout(), "{line}") {
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(false),
+        written => written.map(|()| true),
+    }
 }
 
 /// Prints a message to standard error.

@@ -15,7 +15,10 @@ const OWN_CRATES: &[&str] = &[
     "_config",
     "_core",
     "_extract",
+    "_feed",
+    "_manager",
     "_model",
+    "_notify",
     "_pipeline",
     "_program",
     "_protocols",
@@ -24,6 +27,7 @@ const OWN_CRATES: &[&str] = &[
     "_service",
     "_shop",
     "_store",
+    "_web",
 ];
 
 /// The libraries that write to the log.

@@ -262,7 +262,8 @@ impl Sender {
         }
         tracing::info!(subject = mail.subject, "mail sent");
         mails::count("sent");
-        self.watch.sent_mails.send_replace(mail.subject);
+        // Only `dev` listens.
+        let _ = self.watch.sent_mails.send(mail.subject);
         Ok(())
     }
 
@@ -324,7 +325,7 @@ mod tests {
             route_errors: RouteErrors::default(),
             disk_fault: watch::Sender::default(),
             mail_error: watch::Sender::default(),
-            sent_mails: watch::Sender::default(),
+            sent_mails: tokio::sync::broadcast::Sender::new(1),
         };
         let mut delivery = Delivery::new(watch, tls);
         let channels = serde_json::from_value(channels.clone()).unwrap();

@@ -79,7 +79,9 @@ impl NodeTarget {
         if !members.is_empty() {
             return members;
         }
-        iter::once(config.local_url(config.web.listen)).chain(config.manager.web.iter().cloned()).collect()
+        let own = config.local_url(config.web.listen);
+        let others = config.manager.web.iter().filter(|url| **url != own).cloned();
+        iter::once(own.clone()).chain(others).collect()
     }
 
     /// Returns a client and the node's URL. The future is boxed, so that its code is generated once for all commands.

@@ -3,7 +3,7 @@
 mod causes;
 mod start;
 
-use std::{fmt::Write as _, io, process::ExitCode, time::Duration};
+use std::{fmt::Write as _, process::ExitCode, time::Duration};
 
 use serde::{Deserialize, Serialize, de::IgnoredAny};
 use serde_json::json;
@@ -156,9 +156,8 @@ async fn watch(client: &WebClient, start: &str, first: StatusReport, json: bool)
             Ok(report) => head + &text(report),
             Err(error) => format!("{head}{}\n", Cell::styled(error, BAD)),
         };
-        match output::print_line(screen) {
-            Err(error) if error.kind() == io::ErrorKind::BrokenPipe => return Ok(ExitCode::SUCCESS),
-            result => result?,
+        if !output::print_line(screen)? {
+            return Ok(ExitCode::SUCCESS);
         }
 
         if let Ok(report) = latest {

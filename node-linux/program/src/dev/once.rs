@@ -82,7 +82,8 @@ pub(super) async fn pass(pipeline: &Pipeline, started: Instant, options: &DevOpt
         tokio::time::sleep(POLL_INTERVAL).await;
     };
     faults.extend(list_progress::faults(pipeline).await?);
-    print(&figures(pipeline, &leader, &counts, &faults, started), options.json);
+    // The figures are the result of the command, so they go to standard output.
+    report::print_line(text(&figures(pipeline, &leader, &counts, &faults, started), options.json))?;
     if faults.is_empty() { Ok(()) } else { Err(LaunchError::Partial(faults.join("; "))) }
 }
 
@@ -129,9 +130,8 @@ fn figures(pipeline: &Pipeline, leader: &Status, counts: &Counts, faults: &[Stri
     }
 }
 
-/// The figures are the result of the command, so they go to standard output.
-fn print(pass: &Pass, json: bool) {
-    let text = match serde_json::to_string(pass) {
+fn text(pass: &Pass, json: bool) -> String {
+    match serde_json::to_string(pass) {
         Ok(text) if json => text,
         _ => format!(
             "\none {} pass in {:.1} s: {} items scraped, {} stored, {} files delivered, {} mails; leader {}, term {}, \
@@ -146,6 +146,5 @@ fn print(pass: &Pass, json: bool) {
             pass.term,
             pass.peak_rss_mb,
         ),
-    };
-    output::print(&format!("{text}\n"));
+    }
 }

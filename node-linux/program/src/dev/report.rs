@@ -2,6 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    fmt::Display,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -9,6 +10,7 @@ use std::{
 use symphony_model::records::Counts;
 use symphony_protocols::{broker::Broker as _, unix_time::now_ms};
 use symphony_scraper::Severity;
+use symphony_service::ServiceError;
 use time::{OffsetDateTime, macros::format_description};
 
 use super::{Pipeline, plan::Plan, stalls::Stalls};
@@ -81,20 +83,21 @@ pub(super) async fn print_events(
     let mut before = Snapshot::default();
     let started_at_ms = now_ms();
     let mut stalls = Stalls::default();
-    let mut fault_mails = pipeline.fault_mails.clone();
+    let mut fault_mails = pipeline.fault_mails.resubscribe();
     loop {
         let mut now = Snapshot::take(&pipeline, &before, started_at_ms).await;
         now.findings.extend(findings(&pipeline, |_| !is_once));
         let stalled = stalls.poll(&pipeline.health.report(), &pipeline.progress.borrow(), Instant::now());
         let mut lines = now.since(&before);
         lines.extend(stalled);
-        if fault_mails.has_changed().unwrap_or(false) {
-            lines.push(mail_line(&fault_mails.borrow_and_update()));
+        while let Ok(subject) = fault_mails.try_recv() {
+            lines.push(mail_line(&subject));
         }
 
         for line in lines {
+            let has_reader = print_line(format_args!("{}  {line}", clock()))?;
             // A pass goes on without a reader, because its exit code is a result too.
-            if output::print_line(format_args!("{}  {line}", clock())).is_err() && !is_once {
+            if !has_reader && !is_once {
                 return Ok(());
             }
         }
@@ -104,6 +107,11 @@ pub(super) async fn print_events(
             () = tokio::time::sleep(POLL_INTERVAL) => {}
         }
     }
+}
+
+/// Prints a line, and returns whether it has a reader. Any other failure, such as a full disk, ends `dev`.
+pub(super) fn print_line(line: impl Display) -> Result<bool, ServiceError> {
+    output::print_line(line).map_err(ServiceError::system("write its output"))
 }
 
 /// Returns a line for each finding of the latest runs that is `wanted`.

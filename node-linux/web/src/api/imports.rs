@@ -15,7 +15,7 @@ use axum::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
-use symphony_config::{Config, definition::checked};
+use symphony_config::{Config, Mistake, definition::checked};
 use symphony_model::{
     definition::{Catalog, Expected, Kind, RuleTable, SiteTable},
     page_url::without_tracking,
@@ -85,6 +85,9 @@ pub(crate) struct Omission {
     /// The site that has this address already.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) tracked_by: Option<String>,
+    /// The key of the setting that is wrong, if that is the reason.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) key: Option<String>,
 }
 
 /// What all addresses of a file have in common.
@@ -124,7 +127,7 @@ impl WantedSite {
 
 impl Omission {
     fn new(what: impl Into<String>, reason: impl Into<String>) -> Self {
-        Self { what: what.into(), reason: reason.into(), tracked_by: None }
+        Self { what: what.into(), reason: reason.into(), tracked_by: None, key: None }
     }
 }
 
@@ -240,6 +243,7 @@ async fn store_products(web: &WebState, fence: &Token, sites: &[NewSite]) -> Res
 fn prepare(wanted: WantedSite, names: &mut SiteNames, config: &Config) -> Result<NewSite, Omission> {
     let shown_url = urls::without_credentials(wanted.url());
     let omit = |reason: String| Omission::new(&shown_url, reason);
+    let refuse = |mistake: Mistake| Omission { key: mistake.key.clone(), ..omit(mistake.to_string()) };
     let url = names::page(wanted.url()).ok_or_else(|| omit("start: expected a list of addresses".into()))?;
     let WantedSite { mut site, rule, paused, title, variant } = wanted;
     let is_product = site.has_only_products();
@@ -253,13 +257,13 @@ fn prepare(wanted: WantedSite, names: &mut SiteNames, config: &Config) -> Result
 
     site.name = site.name.or_else(|| names.suggest(&url, is_product));
     let name = site.name.clone().unwrap_or_default();
-    let site = checked(Kind::Site, site.into(), &Value::Null, config).map_err(|mistake| omit(mistake.to_string()))?;
+    let site = checked(Kind::Site, site.into(), &Value::Null, config).map_err(refuse)?;
     let rule = rule.map(|mut rule| {
         rule.name = Some(name.clone());
         rule.site = Some(name.clone());
         checked(Kind::Rule, rule.into(), &Value::Null, config)
     });
-    let rule = rule.transpose().map_err(|mistake| omit(mistake.to_string()))?;
+    let rule = rule.transpose().map_err(refuse)?;
     if !names.take(&name, url, is_product) {
         return Err(omit(format!("the name {name} is taken")));
     }

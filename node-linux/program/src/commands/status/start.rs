@@ -5,6 +5,7 @@ use symphony_client::WebClient;
 use symphony_config::Config;
 use symphony_pipeline::{faults::DATABASE, stages::DATABASE_ADVICE};
 
+use super::causes::Causes;
 use crate::{commands::manager::RequestError, data_folder::running::Running, output::one_line};
 
 /// Returns the error of each node that waits for the database, and the remedy. Returns none if no node does.
@@ -12,10 +13,20 @@ pub(super) async fn missing_database(urls: &[String], config: &Config) -> Result
     let tls = config.tls.client()?;
     let ask = async |url: &String| {
         let client = WebClient::with_tls(&tls, Running::bearer_for(url, Running::find(config), config)).ok()?;
-        let error = client.health_with_token(url).await.ok()?.error_of(DATABASE)?;
-        Some(format!("  {url}: {}\n", one_line(&error)))
+        client.health_with_token(url).await.ok()?.error_of(DATABASE)
     };
-    let errors: String = join_all(urls.iter().map(ask)).await.into_iter().flatten().collect();
+    let answers = join_all(urls.iter().map(ask)).await;
+
+    let mut causes = Causes::default();
+    let mut errors = String::new();
+    for (url, error) in urls.iter().zip(answers) {
+        let Some(error) = error else { continue };
+        errors += &format!(
+            "  {url}: {}
+",
+            one_line(&causes.once(&error, format!("as for {url}")))
+        );
+    }
 
     let text = format!("no node is ready; these wait for the database:\n{errors}{DATABASE_ADVICE}");
     Ok((!errors.is_empty()).then_some(text))

@@ -168,7 +168,7 @@ async fn save(operator: &Operator, sites: Vec<WantedSite>) -> Result<Response, P
     match (report.added.as_slice(), report.left_out.as_slice()) {
         ([name], []) if are_products => Ok(Done::Added.redirect(&product_page(name))),
         ([name], []) => Ok(Redirect::to(&site::url(name)).into_response()),
-        ([], [only]) if only.tracked_by.is_none() => Err(Problem::unprocessable(only.reason.clone())),
+        ([], [only]) if only.tracked_by.is_none() => Err(Mistake::from_text(only.key.as_deref(), &only.reason).into()),
         _ => Ok(import::report(operator, &report).await.into_response()),
     }
 }
