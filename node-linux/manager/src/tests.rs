@@ -114,7 +114,7 @@ impl RunningManager {
             bearer: testing::bearer(),
             tls: Tls::new(None).unwrap(),
             health: health.clone(),
-            fault_mails: tokio::sync::broadcast::Sender::new(1),
+            fault_mails: broadcast::Sender::new(1),
         };
         let manager = tokio::spawn(manager.run(listener.into(), shutdown.clone()));
         Self { url: format!("http://{address}"), address, folder, broker, database, health, shutdown, manager }
