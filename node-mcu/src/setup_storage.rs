@@ -29,12 +29,16 @@ impl<F: NorFlash> SetupStorage<F> {
     }
 
     pub(crate) async fn load(&mut self) -> Result<Option<Setup>, StorageError<F::Error>> {
+        // The 0 is `own_until`: no address range is assumed to hold our own torn write, so foreign data are never excused.
         let contents = self.ring.scan(&mut [0; RECORD_SIZE], 0, decode).await?;
         self.ring.cursor = Some(contents.cursor.ok_or(StorageError::Unreadable)?);
         Ok(contents.latest)
     }
 
-    /// Replaces the settings, or any other data in the range: a person has asked for it.
+    /// Replaces the settings.
+    ///
+    /// If the range holds foreign data, or settings of a later version, it is erased first. That is acceptable because only a
+    /// person's request to save leads here.
     pub(crate) async fn save(&mut self, text: &str) -> Result<(), StorageError<F::Error>> {
         match self.load().await {
             Ok(_) => {}

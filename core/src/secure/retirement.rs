@@ -26,8 +26,10 @@ pub(crate) struct Conflict {
 /// What the sender of a handshake is to this node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Standing {
-    /// A peer that this node has met. Until the node gets a document from a leader, also a founder with a vote, or a
-    /// member in the configuration of a joining node.
+    /// A peer that this node has met.
+    ///
+    /// Until the node gets a document from a leader, two more kinds of sender are familiar: to a founder, the founders with a
+    /// vote; to a joining node, the members in its configuration.
     Familiar,
     /// Any other node with the key. It may be left over from an earlier founding of the cluster.
     Unfamiliar { leads: bool },
@@ -42,7 +44,10 @@ pub(crate) enum Memory {
     LaterState,
     /// A datagram that this incarnation has yet to send: the machine has resumed from a snapshot.
     LaterCounter,
-    /// Only that the two have met. This node has a free place for a peer, and so had no reason to forget the sender.
+    /// The sender has met this node, but this node does not know the sender.
+    ///
+    /// A node forgets a peer only when its table of peers is full. This node's table has room, so its state may be older than
+    /// the meeting.
     Meeting,
 }
 
@@ -51,7 +56,7 @@ pub(crate) enum Memory {
 pub(crate) struct Situation {
     /// It has no origin yet.
     pub(crate) is_joining: bool,
-    /// It has just started, and knows several members.
+    /// It has just started and knows several other members, so another one than the sender may still answer its handshake.
     pub(crate) others_may_answer: bool,
     pub(crate) has_only_vote: bool,
     pub(crate) has_lease: bool,
@@ -84,8 +89,10 @@ pub(crate) const fn decide(conflict: Conflict, node: Situation) -> Decision {
         (_, Unfamiliar { .. }) if node.is_joining => Decision::Nothing,
         (_, Familiar) if node.is_joining && node.others_may_answer => Decision::Nothing,
 
-        // Backups of a majority's last run pass for a restart, and elect a second leader (rule 11). Of the two leaders,
-        // the one that has forgotten the other is outdated.
+        // Two leaders (rule 11). For example, nodes 1 and 2 of three are backed up and keep running. Nodes 4 and 5 are added,
+        // and node 4 leads. Then both backups are restored. That looks like a restart, and 1 and 2 are a majority of the three
+        // members that they know, so they elect node 1. Node 4 remembers node 1, but node 1 does not know node 4. So node 1 is
+        // the outdated leader, and retires.
         (Memory::Meeting, Unfamiliar { leads: true }) if node.has_lease => retire,
         (Memory::Meeting, _) => Decision::Nothing,
 

@@ -55,9 +55,10 @@ pub struct PriceSource {
     pub stem: String,
     /// How it relates to the prices that are read.
     pub standing: Standing,
-    /// Whether a [copy](Standing::Copy) has other amounts than the price below the first rows.
+    /// Whether a [copy](Standing::Copy), which equals the price in the first rows, differs from the price in later rows.
     pub differs_further_down: bool,
-    /// Whether the first amounts of a column are all above the prices that are read, or all below.
+    /// How a column compares with the prices that are read, in the first rows: true if all its amounts are higher, false if all
+    /// are lower. None if neither holds, or if fewer than three rows have both.
     pub is_higher: Option<bool>,
     /// A few of its rows, in words. Only a judgement needs them.
     #[serde(skip)]
@@ -77,7 +78,7 @@ pub enum Standing {
     Unclear,
     /// It is not read, and plainly not what the buyer pays: a recommended price, or freight.
     Minor,
-    /// It is not read, and its first amounts are those that are read.
+    /// It is not read, and in the first rows its amounts equal the prices that are read.
     Copy,
     /// It has no amounts.
     Empty,
@@ -95,15 +96,15 @@ pub struct ListEnd {
     pub has_footer: bool,
     /// Whether the last row has a line end; none unless the file is CSV or a similar text.
     pub has_line_end: Option<bool>,
-    /// Whether that row has fewer cells, or its last cell fewer decimal places, than all items above.
+    /// Whether the last row is malformed, or has fewer cells, or fewer decimal places in its last cell, than all items above.
     pub is_short: bool,
-    /// Whether its last cell is a price.
+    /// Whether the last cell of the last row is a price.
     pub ends_in_price: bool,
-    /// Whether its last cell has at least two decimal places, and so has lost none.
+    /// Whether the last cell of the last row has at least two decimal places, and so has lost none.
     pub has_cents: bool,
-    /// The number of that row.
+    /// The number of the last row.
     pub row: u32,
-    /// The start of that row.
+    /// The start of the last row.
     pub quote: String,
 }
 

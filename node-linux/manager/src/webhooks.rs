@@ -66,6 +66,7 @@ impl Webhooks {
             }
             tokio::select! {
                 Some(_) = requests.join_next() => {}
+                // If this process is the only writer and has not written lately, `rest` adds a pause, which a write ends.
                 () = sleep(EVERY) => self.database.rest().await,
             }
         }
@@ -73,8 +74,9 @@ impl Webhooks {
 
     async fn post(&self, row: &ClaimedMail) {
         let ClaimedMail { id, mail, attempts, .. } = row;
-        // Without the URL, the row is claimed again when this claim ends.
+        // If the database does not answer, no outcome is stored, and the row is claimed again when this claim ends.
         let Ok((envelope, _)) = self.database.mail_envelope(*id).await else { return };
+        // Only rows with a webhook are claimed, so none means that the row has been deleted or changed since.
         let Some(target) = envelope.webhook else { return };
         let posted = async {
             let client = self.client.get_or_try_init(async || WebhookClient::new(&self.tls)).await?;

@@ -91,7 +91,8 @@ impl<'d> EventLoop<'d> {
     async fn run_node(&mut self, saver: &Saver, board: &mut impl Board) -> ! {
         let mut buffer = [0; DATAGRAM_SIZE];
         loop {
-            // A flash driver that hangs must restart the board too.
+            // This loop goes on while a save waits for the flash. So the watchdog is not fed during a save: if the flash driver
+            // hangs, the watchdog runs out and restarts the board.
             if !saver.is_busy() {
                 board.feed_watchdog();
             }
@@ -161,6 +162,8 @@ impl<'d> EventLoop<'d> {
         let result = node.receive_from(now(), datagram, |receipt, node| {
             let evidence = if receipt.is_fresh { Evidence::FreshDatagram } else { Evidence::AuthenticDatagram };
             self.transport.learn(receipt.sender, source, evidence, node.state().peers());
+            // Tells the supervisor whether the sender has left its configured address, which can raise `AddressChanged`.
+            // Without a handle, the program could not correct the address, so no move is reported.
             self.has_handle && self.transport.is_elsewhere(receipt.sender, source)
         });
         let Err(error) = result else { return };

@@ -122,6 +122,8 @@ impl FtpSession {
         is_wanted: FileFilter<'_>,
     ) -> Result<(), FtpError> {
         let path = name::join(&folder.path, &entry.name);
+        // The first arm that matches decides. A name that FTP cannot express must not reach a command. Folders are recognized
+        // before the filter, which is only for files. Unwanted files are dropped before they cost a SIZE or an MDTM.
         match entry.kind {
             _ if name::escaped_fault(&entry.name).is_some() => {
                 folder.others.push((path, "FTP cannot express its name"));
@@ -157,7 +159,8 @@ impl FtpSession {
             return Ok(entry.modified_at_ms);
         }
         match self.mdtm(path).await? {
-            // The file is there, so the server denies MDTM.
+            // The server has refused MDTM: either the file is gone, or the command is not allowed. If SIZE works, the file is
+            // still there, and the time of the listing has to do.
             None if optional(self.size(path).await)?.is_some() => Ok(entry.modified_at_ms),
             modified_at_ms => Ok(modified_at_ms),
         }

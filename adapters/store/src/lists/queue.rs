@@ -130,7 +130,8 @@ impl Store {
 
     /// Returns the list that [precedes](symphony_model::feed::EarlierLists::preceding) another one.
     pub async fn preceding_list(&self, list: &PriceList) -> Result<Option<PriceList>, DatabaseError> {
-        // A whole list replaces the list before, whatever the name of its file. It prefers the empty path, which no file has.
+        // A list of changes prefers an earlier list with the same path. A whole list replaces the latest list, whatever its path.
+        // So it passes the empty path, which matches no file, and the ids alone decide.
         let preferred_path = if list.settings.changes_only { list.path.as_str() } else { "" };
         let id = self.read(PRECEDING, &[&list.settings.name, &list.id, &preferred_path]).await?.value()?;
         let Some(id) = id else { return Ok(None) };
@@ -188,6 +189,8 @@ impl Store {
             visit(id, fingerprint);
             Ok(())
         };
+        // An earlier release moves `stored_at_ms` without writing the fingerprint or `derived_at_ms`. If the times differ, the
+        // fingerprint may be outdated, and counts as unknown.
         present::visit(self, site, "CASE WHEN derived_at_ms = stored_at_ms THEN fingerprint END", visit).await
     }
 

@@ -1,4 +1,6 @@
-//! Creates and writes one tracked product. A transaction that writes must hold the lock of the changes.
+//! Creates and writes one tracked product.
+//!
+//! A transaction that writes must first call `history::lock`, which keeps other transactions from changing items and sites.
 
 use symphony_model::{
     alert::Rules,
@@ -37,8 +39,10 @@ pub(super) async fn read_or_create(write: &mut Write, site: &TrackedSite) -> Res
     let mut facts = facts(&mut write.session, &site.name, 0).await?;
     let result = runs::read(&mut write.session, &site.name).await?.and_then(|runs| runs.result);
 
+    // The known items that the last run could not read. After a run with errors, all items count as read.
     let unread = result.as_ref().filter(|result| result.errors == 0).map_or(&[][..], |result| &result.unread);
-    // The site's items may include some that are not this product. Those are retired, and stay out of its history.
+    // Strangers are other products that release 0.2.1 has stored for the site, because its address redirected to them. They
+    // are retired, and stay out of the history. An item that was read together with the product is a variant, and no stranger.
     let strangers = strangers(site, &facts.items, &facts.changes, unread);
     facts.items.retain(|item| !strangers.contains(&item.id));
     facts.changes.retain(|change| !strangers.contains(&change.item_id));
@@ -46,6 +50,8 @@ pub(super) async fn read_or_create(write: &mut Write, site: &TrackedSite) -> Res
 
     let mut product = Product::from_facts(site, &facts);
     let items = &facts.items;
+    // The last run is applied as a check. A check without items always fails, so it is left out unless that failure has a
+    // known cause: the items were strangers, or the site cannot be read as it is configured.
     if let Some(result) =
         result.as_ref().filter(|result| !items.is_empty() || !strangers.is_empty() || result.is_broken())
     {

@@ -70,6 +70,8 @@ impl<'a> Discovery<'a> {
 
             match response {
                 Ok(response) => {
+                    // The URL may be a guess that reaches an unrelated node, whose response must not keep this node from
+                    // founding. With `node.address`, every response counts, whatever its cluster and id, and so can object.
                     let counts =
                         has_address || is_from(&response, &book.node.cluster, member.id, Some(&member.address));
                     return counts.then_some((url, response));
@@ -102,6 +104,7 @@ impl<'a> Discovery<'a> {
         let replaces_itself = self.book.node.address.is_some();
         let objects = |response: &Members| {
             let own = self.book.node.listed_self().and_then(|own| response.member(own.id));
+            // The origin 0 means that the member is still joining, and has no origin yet.
             let has_other_origin = response.origin != 0 && self.origin.is_some_and(|origin| origin != response.origin);
             has_other_origin || own.is_none_or(|own| own.met && replaces_itself)
         };
@@ -111,8 +114,11 @@ impl<'a> Discovery<'a> {
     }
 }
 
-/// Returns whether a response comes from the machine of the member with this id and address. Its URL may be only a
-/// guess, and the node there may have a new id.
+/// Returns whether a response comes from the machine of the member with this id and address.
+///
+/// The member's URL may be only a guess, so another node may have answered. The member's machine may also run a node with a new
+/// id. So a node of this cluster is ruled out only if it has another id and reports another address for itself. One that
+/// reports no address cannot be ruled out.
 pub(super) fn is_from(response: &Members, cluster: &str, id: u16, address: Option<&str>) -> bool {
     let theirs = response.member(response.node).and_then(|member| member.address.as_deref());
     response.cluster == cluster && (response.node == id || theirs.is_none() || theirs == address)

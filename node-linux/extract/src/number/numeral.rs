@@ -3,6 +3,9 @@
 //! Each number forms a `Pair` with the one before it, and the first rule that fits joins them: `at_separator`,
 //! `digit_by_digit`, `in_words`, `cents`, `thousands` or `footnote`. The comment of each rule shows the texts that it is
 //! for. So `49<sup>95</sup>` becomes 49.95, and `29,95<sup>1</sup>` loses its footnote mark.
+//!
+//! In a line, the character `EDGE` stands for the start or end of an inline element. An *edge* is that character, or the line
+//! break between blocks. A *gap* is an edge or white space. So `<b>7</b><b>49</b>` has an edge between its numbers, but no space.
 
 use super::decimal::{Decimal, ungroup};
 use crate::{
@@ -84,10 +87,13 @@ pub(crate) fn ends_in_minus(before: &str) -> bool {
     let trimmed = before.trim_end_matches(is_gap);
     let Some(rest) = trimmed.strip_suffix(['-', '−', '–']) else { return false };
     let gap = before.get(trimmed.len()..).unwrap_or_default();
+    // Before a space, a dash is a minus only at the start or after `:`, `(` or `=`, as in `Balance: - 5`. An en dash never is.
     if gap.contains(char::is_whitespace) {
         let rest = rest.trim_end_matches(is_gap);
         return !trimmed.ends_with('–') && (rest.is_empty() || rest.ends_with([':', '(', '=']));
     }
+    // A dash that starts the number's element is a minus: `<b>A</b><b>-5</b>`. If an edge follows the dash, the text of the
+    // element before counts too: `<b>3</b><b>-</b><b>5</b>` is a range.
     let rest = if gap.is_empty() { rest } else { rest.trim_end_matches(EDGE) };
     !rest.ends_with(|c: char| c.is_alphanumeric() || matches!(c, '-' | ')' | '%'))
 }
@@ -140,6 +146,8 @@ impl Pair<'_> {
         let apart = differs(Role::CrossedOut)
             || differs(Role::Secondary)
             || left.for_screen_readers != right.for_screen_readers;
+        // Numbers in such different styles stay apart, as in `<s>49</s><b>39</b>`. Only a raised number without a space before
+        // it may still be cents or a footnote mark, unless it is secondary.
         if apart && (!self.is_raised() || self.is_spaced() || right.role == Role::Secondary) {
             return Join::No;
         }
@@ -174,6 +182,8 @@ impl Pair<'_> {
 
     /// `<i>1</i><i>2</i><i>9</i>`
     fn digit_by_digit(&self) -> Option<String> {
+        // The left number is one digit, or was joined from parts, like the 12 when the 9 is reached. A joined number takes more
+        // bytes in the line than its digits, because edges lie between them.
         let is_single = self.left.digits.len() == 1 || self.left.end - self.left.start > self.left.digits.len();
         let alone = |text: &str, edge: bool| text.is_empty() || edge;
         let fits = self.between.chars().eq([EDGE])
@@ -255,6 +265,8 @@ impl Pair<'_> {
         if !self.between.contains(is_edge) {
             return (!self.is_spaced()).then_some(Join::Yes { digits, guessed: false });
         }
+        // `<b>24</b><b>€</b><b>90</b>` is 24.90. A sign that touches the right number may start an amount of its own, so
+        // `<b>24</b><b>€90</b>` is only a guess, and `<b>24</b> <b>€90</b>` is not joined.
         let touches_cents = !self.between.ends_with(is_gap);
         let fits = self.starts_element() && self.ends_element() && !(touches_cents && self.is_spaced());
         fits.then_some(Join::Yes { digits, guessed: touches_cents })

@@ -40,7 +40,7 @@ pub(crate) enum Table {
     Html(Box<Text>),
     Xml(Box<XmlProducts>),
     Json(Box<JsonRecords>),
-    /// With its packing in words.
+    /// The string tells a report how the file was packed, such as ", in a gzip file". It is empty for an unpacked file.
     Workbook(Box<Workbook>, String),
     /// JSON or XML without rows, in a feed whose rows come and go.
     Empty,
@@ -73,6 +73,8 @@ impl Table {
             return Ok(Self::Empty);
         }
         match format {
+            // Whatever has no other format counts as separated text, binary data too. Text has few control characters apart from
+            // white space, so the file is refused if they exceed about 2% of its start. Two more are allowed, for short files.
             TextFormat::Separated if controls > 2 + head.len() / 50 => {
                 let refusal = detect::unsupported("binary data of an unknown kind");
                 Err(Refusal(format!("{refusal}; if it is text, set `encoding`, such as \"utf-16le\"")))

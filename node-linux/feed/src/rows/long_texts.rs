@@ -1,4 +1,9 @@
 //! Keeps an item within its limit, so that a long description does not cost a row its price.
+//!
+//! A cell is *cut* if the reader has kept only the start of its text. A row is *long* if it has a cut cell, or if its cells
+//! together exceed the limit. A long row gives up *dispensable* texts: its name is shortened, and its URL and the cells without
+//! a role are left out, unless they are part of the key. A row is *too large*, and becomes no item, if its key is cut or the
+//! remaining cells still exceed the limit.
 
 use symphony_model::feed::ColumnRole;
 
@@ -47,6 +52,7 @@ impl Layout {
             .filter(|(column, _)| self.others.contains_key(column) || self.roles.values().any(|it| it == column))
     }
 
+    /// Returns whether an item can do without the full text of a cell. That includes the name, which is shortened instead.
     fn is_dispensable(&self, row: &Row, column: usize) -> bool {
         let has_role = |role| self.roles.get(&role) == Some(&column);
         let is_key = self.key.columns_in(row).any(|key| key == column);

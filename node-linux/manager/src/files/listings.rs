@@ -1,4 +1,12 @@
 //! Remembers earlier listings of the FTP server.
+//!
+//! Three things are recorded about attempts that have not delivered a file:
+//!
+//! - A *failure* is likely caused by the file, such as a timeout of its transfer. The file waits, and later files pass it.
+//! - An *interruption* is an error of the FTP server, the database or the leader. The file keeps its place. From the third
+//!   interruption on, each counts as a failure too.
+//! - A *refusal* is the reason why a download has not brought the listed content. It is recorded in addition, and does not
+//!   affect the order. From the second refusal on, the operator sees the reason.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -182,7 +190,8 @@ impl Listed {
     }
 
     fn next_version(&self, file: &RemoteFile, now: Instant) -> Self {
-        // A file may rest between two listings, and then change during its download.
+        // Having rested does not prove that a version could be fetched: it may have changed during its download, which is
+        // recorded as a refusal. Such a version continues the series that began at `changing_since`.
         let could_be_fetched = self.is_done || (self.has_rested && self.refusal.is_none());
         let changing_since = if could_be_fetched { now } else { self.changing_since };
         Self { changing_since, ..Self::new(file, now) }

@@ -17,11 +17,12 @@ use crate::{options::Options, output};
 
 /// The highest term after a recovery. JSON readers are exact up to 2^53, which leaves room for all elections.
 const TERM_MAX: u64 = 9_000_000_000_000_000;
-/// The terms that [`Term::recoveries`] counts as one recovery.
+/// [`Term::recoveries`] is the term divided by this, so a recovery must reach the next multiple.
 const BILLION: u64 = 1_000_000_000;
 /// The beginning of 2025 in Unix time. A clock that shows an earlier time is not set.
 const DATE_MIN: Duration = Duration::from_secs(1_735_689_600);
-/// A cluster has less than one election in this time.
+/// A recovery adds one term for each such time since `DATE_MIN`. A cluster holds elections less often than that, so a later
+/// recovery from the same state also passes the terms that were used after an earlier one.
 const MILLIS_PER_TERM: u128 = 100;
 
 #[derive(Debug, Args)]
@@ -116,6 +117,9 @@ fn recover(node: &config::Node, options: &RecoverOptions) -> Result<String, Reco
 /// - The Unix time in microseconds, such as 1,767,225,600,000,000 at the start of 2026. It usually wins.
 /// - The next multiple of a billion above `known`, because that counts as a recovery. The tenths of a second since 2025
 ///   are added, so that of two nodes with the same state, the one that recovers later gets the higher term.
+///
+/// For example, at the start of 2026 a node knows the term 1,767,225,500,000,007 from a recovery 100 seconds ago. The next
+/// multiple is 1,767,226,000,000,000, and a year adds 315,360,000. The sum, 1,767,226,315,360,000, is above the time, and wins.
 fn next_term(known: u64, now: Duration) -> Option<u64> {
     let next_billion = (u128::from(Term(known).recoveries()) + 1) * u128::from(BILLION);
     let term = now.as_micros().max(next_billion + now.saturating_sub(DATE_MIN).as_millis() / MILLIS_PER_TERM);
