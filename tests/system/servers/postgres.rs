@@ -8,6 +8,7 @@ use std::{
 use libtest_mimic::Trial;
 use sqlx::{Connection, PgConnection};
 use symphony_adapters::database::{Database, DatabaseError, ItemQuery, MailText, Outcome, Token};
+use symphony_protocols::sql;
 use symphony_test_support::until;
 use symphony_tests::{
     database::{assert_fenced, incoming, leader, open_as_leader, run},
@@ -56,6 +57,7 @@ pub(crate) fn trials() -> Vec<Trial> {
         an_unreachable_table_is_unavailable_and_not_the_messages_fault,
         a_turn_is_one_process_s_until_it_ends,
         a_rare_word_costs_no_more_of_the_index_beside_a_common_one,
+        a_table_that_has_grown_is_not_read_with_the_plan_for_a_small_one,
     ];
     trials.push(servers::trial("postgres::a_database_that_comes_back_is_used_again", PROGRAMS, || {
         run(a_database_that_comes_back_is_used_again());
@@ -341,4 +343,28 @@ async fn pages_of_the_index(session: &mut PgConnection) -> i64 {
     .await;
     let looks = "SELECT idx_blks_read + idx_blks_hit FROM pg_statio_user_indexes WHERE indexrelname = 'items_by_text'";
     sqlx::query_scalar(looks).fetch_one(session.into_inner()).await.unwrap()
+}
+
+/// Without autovacuum, nothing tells PostgreSQL that the table has grown. The same holds until autovacuum's next visit.
+async fn a_table_that_has_grown_is_not_read_with_the_plan_for_a_small_one(url: String) {
+    /// Returns how often a search for one row reads the whole table.
+    async fn whole_scans(connection: &mut sql::Connection) -> i64 {
+        const COUNT: &str = "SELECT pg_stat_get_xact_numscans('numbers'::regclass)";
+        connection.script("BEGIN").await.unwrap();
+        let (before,): (i64,) = connection.script(COUNT).await.unwrap().one().unwrap();
+        let found = connection.query(sqlx::query("SELECT n FROM numbers WHERE n = 5")).await.unwrap();
+        assert_eq!(found.all::<(i64,)>().unwrap(), [(5,)]);
+        let (after,): (i64,) = connection.script(COUNT).await.unwrap().one().unwrap();
+        connection.script("COMMIT").await.unwrap();
+        after - before
+    }
+
+    let (_database, mut connection) = sql::Database::connect(&url, None).await.unwrap();
+    let create = "CREATE TABLE numbers (n BIGINT PRIMARY KEY) WITH (autovacuum_enabled = false); \
+                  INSERT INTO numbers SELECT generate_series(1, 10); ANALYZE numbers";
+    connection.script(create).await.unwrap();
+    assert_eq!(whole_scans(&mut connection).await, 1, "a small table needs no index");
+
+    connection.script("INSERT INTO numbers SELECT generate_series(11, 50000)").await.unwrap();
+    assert_eq!(whole_scans(&mut connection).await, 0);
 }

@@ -5,7 +5,7 @@
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream::BoxStream};
 use sqlx::{
-    Any, Either, Execute, FromRow, SqlSafeStr as _, SqlStr,
+    Any, Arguments as _, Database as _, Either, Execute, FromRow, Postgres, SqlSafeStr as _, SqlStr,
     any::{AnyArguments, AnyRow},
     migrate::Migrate,
     query::Query,
@@ -47,7 +47,11 @@ impl Connection {
         keep: KeepRow<'_>,
     ) -> sqlx::Result<Answer> {
         let arguments = query.take_arguments().map_err(sqlx::Error::Encode)?;
-        let is_cached = Execute::persistent(&query);
+        // PostgreSQL ignores `force_custom_plan` for a statement without parameters, and keeps its plan until the table is
+        // analysed again. A plan that was made for a few rows would meanwhile read all rows of a table that has grown.
+        let has_parameters = arguments.as_ref().is_some_and(|arguments| arguments.len() > 0);
+        let would_keep_plan = self.0.name() == Postgres::NAME && !has_parameters;
+        let is_cached = Execute::persistent(&query) && !would_keep_plan;
         self.run(query.sql(), is_cached, arguments, keep).await
     }
 
