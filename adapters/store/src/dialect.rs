@@ -155,6 +155,11 @@ static SQLITE: Dialect = Dialect {
             "= ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))",
             "IN (SELECT value ->> 0 FROM jsonb_each($1))",
         ),
+        // The same for keys that are numbers.
+        (
+            "= ANY (ARRAY(SELECT CAST(value ->> 0 AS BIGINT) FROM jsonb_array_elements($1::jsonb)))",
+            "IN (SELECT CAST(value ->> 0 AS BIGINT) FROM jsonb_each($1))",
+        ),
         // `json_each` would write and parse the row again for each of its elements.
         ("jsonb_array_elements($1::jsonb)", "jsonb_each($1)"),
         // The database's clock counts, because those of leaders differ. `now()` would be the time when the transaction

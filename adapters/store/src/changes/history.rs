@@ -38,7 +38,7 @@ const ADVANCE: &str = "UPDATE change_ids SET last = $1, home = 'changes_packed':
 
 const WITH_IDS: &str = "
     SELECT id, kind, item_id, site, at_ms, stored_at_ms, detail FROM changes
-    WHERE id IN (SELECT CAST(value ->> 0 AS BIGINT) FROM jsonb_array_elements($1::jsonb)) ORDER BY id";
+    WHERE id = ANY (ARRAY(SELECT CAST(value ->> 0 AS BIGINT) FROM jsonb_array_elements($1::jsonb))) ORDER BY id";
 
 // The first `$3` changes above `$1` and up to `$2`, of the site `$4`, the kind `$5` and the item `$6`.
 //
