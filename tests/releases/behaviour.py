@@ -41,6 +41,8 @@ COMMANDS = ["status", "site ls", "site show deleted", "site show unknown", "feed
 VOLATILE = re.compile(r"(.*_)?at(_ms)?|.*since_ms|every_ms|text|remedy|page|term|message_id|trace_id")
 # The real length of the days decides these: the usual price is the one that has lasted longest.
 TIMED_PATHS = {".verdict.seen_ms", ".verdict.recent.usual"}
+# These ratings compare a price with the usual one, so the length of the days decides them too. They count as "usual".
+TIMED_RATINGS = ("good", "high")
 # Rows of JSON, by the history and the part of the output.
 Observations = dict[str, dict[str, list[Any]]]
 
@@ -192,6 +194,8 @@ def leaves(value: Any, path: str = "") -> Iterator[tuple[str, Any]]:
     name = path.rpartition(".")[2]
     if VOLATILE.fullmatch(name) or path in TIMED_PATHS or (name == "id" and isinstance(value, int)):
         yield path, bool(value)
+    elif path == ".verdict.rating" and value in TIMED_RATINGS:
+        yield path, "usual"
     elif isinstance(value, dict) and value:
         for key, inner in sorted(value.items()):
             yield from leaves(inner, f"{path}.{key}")
