@@ -47,17 +47,15 @@ impl Connection {
         keep: KeepRow<'_>,
     ) -> sqlx::Result<Answer> {
         let arguments = query.take_arguments().map_err(sqlx::Error::Encode)?;
-        // PostgreSQL ignores `force_custom_plan` for a statement without parameters, and keeps its plan until the table is
-        // analysed again. A plan that was made for a few rows would meanwhile read all rows of a table that has grown.
-        let has_parameters = arguments.as_ref().is_some_and(|arguments| arguments.len() > 0);
-        let would_keep_plan = self.0.name() == Postgres::NAME && !has_parameters;
-        let is_cached = Execute::persistent(&query) && !would_keep_plan;
+        let parameters = arguments.as_ref().map_or(0, AnyArguments::len);
+        let is_cached = Execute::persistent(&query) && self.may_cache(parameters);
         self.run(query.sql(), is_cached, arguments, keep).await
     }
 
     /// Returns the rows of a query one by one.
     pub fn rows(&mut self, query: SqlStr, arguments: AnyArguments) -> BoxStream<'_, sqlx::Result<AnyRow>> {
-        self.0.fetch_many(query, true, Some(arguments)).try_filter_map(|part| async { Ok(part.right()) }).boxed()
+        let is_cached = self.may_cache(arguments.len());
+        self.0.fetch_many(query, is_cached, Some(arguments)).try_filter_map(|part| async { Ok(part.right()) }).boxed()
     }
 
     /// Runs statements without parameters. They leave no prepared statement on the server.
@@ -89,6 +87,14 @@ impl Connection {
         if let Err(error) = self.0.close().await {
             tracing::debug!(%error, "cannot close a connection to the database");
         }
+    }
+
+    /// Returns whether a statement with this many parameters may stay prepared.
+    ///
+    /// PostgreSQL ignores `force_custom_plan` for a statement without parameters, and keeps its plan until the table is
+    /// analysed again. A plan that was made for a few rows would meanwhile read all rows of a table that has grown.
+    fn may_cache(&self, parameters: usize) -> bool {
+        self.0.name() != Postgres::NAME || parameters > 0
     }
 
     async fn run(
