@@ -23,6 +23,9 @@ use crate::{
 /// Number of concurrent publications. The scraper has up to four times as many.
 const PUBLISHERS: usize = 64;
 
+/// PostgreSQL's code for a transaction that it has aborted to end a deadlock.
+const DEADLOCK: &str = "40P01";
+
 /// Sets the current fencing token for this transaction. Without it, triggers refuse changes.
 pub(super) const TAKE_TOKEN: &str =
     "SELECT set_config('symphony.token', term || ':' || holder, true) FROM fence WHERE resource = 'leader'";
@@ -192,12 +195,19 @@ impl Stage {
         let (connection, channel) = self.channel().await;
         channel.queue_purge(Self::queue().into(), QueuePurgeOptions::default()).await.expect("an empty queue");
         connection.close(200, "done".into()).await.expect("the connection should close");
-        let mut session = self.session().await;
-        for script in [
-            format!("BEGIN; {TAKE_TOKEN}; TRUNCATE items, item_texts, inbox, changes_packed, alerts, mails; COMMIT"),
-            "VACUUM ANALYZE items".to_owned(),
-        ] {
-            sqlx::raw_sql(sqlx::AssertSqlSafe(script)).execute(&mut session).await.expect("empty tables");
+
+        symphony_test_support::until("empty tables", async || self.try_truncate().await).await;
+        sqlx::raw_sql("VACUUM ANALYZE items").execute(&mut self.session().await).await.expect("new statistics");
+    }
+
+    /// Empties the tables. Returns `false` after a deadlock with the leader, which locks them in another order.
+    async fn try_truncate(&self) -> bool {
+        let script =
+            format!("BEGIN; {TAKE_TOKEN}; TRUNCATE items, item_texts, inbox, changes_packed, alerts, mails; COMMIT");
+        match sqlx::raw_sql(sqlx::AssertSqlSafe(script)).execute(&mut self.session().await).await {
+            Ok(_) => true,
+            Err(sqlx::Error::Database(error)) if error.code().as_deref() == Some(DEADLOCK) => false,
+            Err(error) => panic!("cannot empty the tables: {error}"),
         }
     }
 
