@@ -4,8 +4,8 @@
 //! they share a commit.
 //!
 //! A round is not stored. It goes on while a product of the shop has a check that is running, or is due within 5 s.
-//! Each product is awaited only once, unless a user asks for a further check meanwhile. The wait also ends after
-//! 30 minutes, or if the round stands still for more than 3 minutes.
+//! Each product is awaited only once, unless a user asks for a further check within the first minute. The wait also ends
+//! after 30 minutes, or if the round stands still for more than 3 minutes.
 //!
 //! For example, a shop has 60 products, which are checked one a second from 8:00:00. The alert about the third one
 //! waits until the last result has arrived, at about 8:01:00. If the shop sends `Retry-After: 3600` halfway, the wait
@@ -17,6 +17,10 @@ use super::{Schedule, SiteSchedule};
 
 /// A check that is due within this time belongs to the present round.
 const DUE_WITHIN_MS: i64 = 5_000;
+
+/// A check that is asked for within this time from the start of a wait belongs to the present round. A later one does not,
+/// or a script that keeps asking would hold back all alerts of its shop.
+const ASKED_WITHIN_MS: i64 = 60_000;
 
 /// Longest wait for a round. At a public host's pace, that is enough for 1,800 products.
 const WAIT_MAX_MS: i64 = 30 * 60_000;
@@ -104,11 +108,12 @@ impl RoundMember<'_> {
         // long import would otherwise defer all alerts of its shop.
         let Some(result) = self.result else { return lacks_result };
 
-        // A check that a user asks for during the wait is awaited too. Example: they press "Check now" for two products while the
-        // alert of the round before still waits. That alert must not leave with one new result and without the other.
+        // A check that a user asks for early in the wait is awaited too. Example: they press "Check now" for two products while
+        // the alert of the round before still waits. That alert must not leave with one new result and without the other.
         let is_asked_for = self.schedule.served_at_ms != Some(self.wanted_at_ms);
         let has_new_request = self.wanted_at_ms > since_ms.max(result.started_at_ms);
-        if has_new_request && (is_asked_for || lacks_result) {
+        let is_asked_early = self.wanted_at_ms <= since_ms + ASKED_WITHIN_MS;
+        if has_new_request && is_asked_early && (is_asked_for || lacks_result) {
             return true;
         }
 
@@ -235,6 +240,19 @@ mod tests {
         assert!(waits(0, 2, 2), "the check has not ended");
         assert!(waits(4, 5, 2), "its result is in the queue");
         assert!(!waits(4, 5, 5), "its result has arrived");
+    }
+
+    #[test]
+    fn endless_requests_hold_an_alert_back_for_only_a_minute() {
+        // An alert waits since second 0. The product has a new result in each second, and a new request after it.
+        let waits = |second: i64| {
+            let now_ms = second * SECOND;
+            let schedule = SiteSchedule { rest_until_ms: now_ms, ..SiteSchedule::default() };
+            let result = Some(ResultTimes { started_at_ms: now_ms - SECOND, arrived_at_ms: now_ms });
+            let member = RoundMember { schedule: &schedule, wanted_at_ms: now_ms, started_at_ms: None, result };
+            goes_on(&[member], 0, now_ms)
+        };
+        assert_eq!((1..).find(|second| !waits(*second)), Some(61));
     }
 
     #[test]
