@@ -119,4 +119,9 @@ class Renode(RenodeNetwork):
         return int(re.findall(r"^\s*(0x\w+)", self.ask(f"sysbus ReadDoubleWord {address}"), re.MULTILINE)[0], 16)
 
     def reset(self) -> None:
-        self.ask("machine Reset")
+        # Unlike the chip, Renode keeps the Ethernet controller's status over a reset. If a frame has just arrived, the
+        # controller would never receive another. Writing ones to ETH_DMASR clears the status.
+        self.ask("""pause
+            machine Reset
+            sysbus WriteDoubleWord 0x40029014 0x1FFFF
+            start""")
