@@ -1,7 +1,7 @@
 #!/usr/bin/env -S python3 -B
 """Measures this checkout beside the peers that are installed, and prints the tables of docs/performance.md.
 
-It builds what it needs, and then takes about an hour on two cores. Run nothing else meanwhile.
+It builds what it needs, and then takes about 40 minutes on two cores. Run nothing else meanwhile.
 """
 
 import argparse
