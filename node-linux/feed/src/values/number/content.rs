@@ -1,7 +1,28 @@
-//! Decides whether a column holds quantities or codes, for exports.
+//! Guesses whether a column holds quantities or codes. Exports write quantities as numbers.
 //!
-//! A cell is *fragile* if it may lose a character as a number: the version `1.10`, the day `01.11`, the part `692.761`. A
-//! column with a fragile cell stays text, unless something shows that it holds quantities.
+//! A cell is *fragile* if it may lose a character as a number: the version `1.10`, the day `01.11`, the part `692.761`.
+//!
+//! The stock always holds quantities. For any other column, the first list with a number decides. The first step that
+//! fits counts:
+//!
+//! | step | the column has | example | content |
+//! |---|---|---|---|
+//! | 1 | mostly dates or codes | `0815`, `4711` | codes |
+//! | 2 | the heading of a code, and a cell that is fragile, negative or no whole number | "Firmware version": `1.9` | codes |
+//! | 3 | the heading of a quantity, or a cell that no code looks like | "Weight": `1.10`; or `4,5`, `-2.25`, `<5` | quantities |
+//! | 4 | thousands beside smaller numbers, and no word of a code in its heading | `1 250`, `980` | quantities |
+//! | 5 | a fragile cell | `45.20`, `1.10` | possible codes |
+//! | 6 | none of these | `12`, `20.5` | unknown |
+//!
+//! A later list keeps that content, so that one new cell changes no other. There are two exceptions:
+//!
+//! - An unknown column becomes quantities by step 3 or 4, as when `-2.25` follows `20.5`. Under the heading of a code, it
+//!   stays unknown.
+//! - Release 0.2.5 has taken every column for quantities. Under the heading of a code, such a column becomes codes when it
+//!   has `1.10`, unless it also has a cell such as `4,5` or `1.250`.
+//!
+//! The CSV exports of existing feeds follow from these steps, so the steps must stay. Where they guess wrong, the owner
+//! sets `number_columns`. [`FeedExport`](symphony_model::number::FeedExport) says how each content is exported.
 
 use symphony_model::number::{ColumnContent, NumberColumn, NumberText, Separator, is_shortest_form};
 
@@ -77,38 +98,69 @@ impl ContentSigns {
         self.others > self.numbers || self.codes > self.measurements
     }
 
-    /// Decides what the column holds. It keeps the content of the `last` list, so that one cell changes no other.
+    /// Decides what the column holds. `last` is the same column in the last list.
     pub(super) fn content(
         &self,
         heading: NumberHeading,
         last: Option<&NumberColumn>,
         separator: Option<Separator>,
     ) -> ColumnContent {
-        use ColumnContent::{Codes, PossibleCodes, Quantities, Unknown};
+        if heading == NumberHeading::Stock {
+            return ColumnContent::Quantities;
+        }
+        match last {
+            None => self.first_content(heading, separator),
+            Some(last) => self.next_content(heading, last, separator),
+        }
+    }
 
+    /// Takes the six steps for the first list.
+    fn first_content(&self, heading: NumberHeading, separator: Option<Separator>) -> ColumnContent {
+        if self.are_mostly_texts() {
+            return ColumnContent::Codes;
+        }
+
+        // With a decimal comma, `692.761` would lose its point.
         let has_fragile = self.has_fragile || (self.has_groups && separator == Some(Separator::Comma));
+        // The version `1.9` is not fragile, but will have a successor `1.10`.
+        if heading == NumberHeading::Code && (has_fragile || self.measurements > 0) {
+            return ColumnContent::Codes;
+        }
+
+        if self.show_quantities(heading) || self.show_thousands(heading, separator, self.has_short_number) {
+            return ColumnContent::Quantities;
+        }
+        if has_fragile { ColumnContent::PossibleCodes } else { ColumnContent::Unknown }
+    }
+
+    /// Keeps the content of the `last` list, apart from the two exceptions.
+    fn next_content(&self, heading: NumberHeading, last: &NumberColumn, separator: Option<Separator>) -> ColumnContent {
+        match last.content {
+            ColumnContent::Unknown if heading != NumberHeading::Code => {
+                // The smaller numbers may be those of the last list: `980` has grown to `1.250`.
+                let has_grown = separator != Some(Separator::Point) && !last.needs_decimal;
+                let has_thousands = self.show_thousands(heading, separator, self.has_short_number || has_grown);
+                if self.show_quantities(heading) || has_thousands { ColumnContent::Quantities } else { last.content }
+            }
+            ColumnContent::Quantities if heading == NumberHeading::Code => {
+                let may_be_quantities = self.has_quantity || self.has_groups;
+                if self.has_fragile && !may_be_quantities { ColumnContent::Codes } else { last.content }
+            }
+            kept => kept,
+        }
+    }
+
+    /// Returns whether step 3 fits.
+    fn show_quantities(&self, heading: NumberHeading) -> bool {
+        heading == NumberHeading::Quantity || self.has_quantity || self.has_bound_or_symbol
+    }
+
+    /// Returns whether step 4 fits.
+    fn show_thousands(&self, heading: NumberHeading, separator: Option<Separator>, has_smaller_number: bool) -> bool {
         // With a decimal point, `692.760` has no thousands.
         let has_groups = if separator == Some(Separator::Point) { self.has_certain_groups } else { self.has_groups };
-        // `980` has grown to `1.250`.
-        let has_first_groups = separator != Some(Separator::Point) && last.is_some_and(|last| !last.needs_decimal);
-        let has_thousands = has_groups && !self.has_long_number && (self.has_short_number || has_first_groups);
-
-        match last.map(|last| last.content) {
-            _ if heading == NumberHeading::Stock => Quantities,
-            Some(kept @ (Codes | PossibleCodes)) => kept,
-            None if self.are_mostly_texts() => Codes,
-            // The version `1.9` will have a successor `1.10`.
-            None if heading == NumberHeading::Code && self.measurements > 0 => Codes,
-            Some(Unknown) if heading == NumberHeading::Code => Unknown,
-            // Release 0.2.5 has exported numbers under any heading, and may have been right.
-            Some(Quantities) if self.has_quantity || self.has_groups => Quantities,
-            _ if has_fragile && heading == NumberHeading::Code => Codes,
-            _ if self.has_quantity || self.has_bound_or_symbol || heading == NumberHeading::Quantity => Quantities,
-            None | Some(Unknown) if has_thousands && heading != NumberHeading::PossibleCode => Quantities,
-            Some(last) => last,
-            None if has_fragile => PossibleCodes,
-            None => Unknown,
-        }
+        // A column that groups its thousands has no `1200`.
+        has_groups && has_smaller_number && !self.has_long_number && !heading.may_name_code()
     }
 }
 
