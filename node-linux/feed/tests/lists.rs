@@ -122,6 +122,18 @@ fn the_code_pages_of_dos_and_macintosh_are_told_from_those_of_windows() {
 }
 
 #[test]
+fn one_row_with_another_width_changes_no_other_row() {
+    for (rows, items, bad_rows) in [
+        ("a;Saw;1.50;7;|b;Axe;2.50;3;|c;Awl;3.50;4", 3, 0),
+        ("a;Saw;1.50;7|b;Axe;2.50;3;|c;Awl;3.50;4;|d;Vice;4.50;5;", 4, 0),
+        ("a;Saw;1.50;7|b;Axe;2.50;3|c;Awl;3;3.50;", 2, 1),
+    ] {
+        let (report, _) = read(format!("sku;name;price;stock|{rows}").replace('|', "\n"));
+        assert_eq!((report.items, report.bad_rows), (items, bad_rows), "{rows}: {:?}", report.problems);
+    }
+}
+
+#[test]
 fn pieces_have_the_separators_of_the_prices_or_stay_text() {
     for (price, cell, stock) in [
         ("1,50", "12.000", json!(12_000)),

@@ -76,14 +76,14 @@ impl Shapes {
     /// Returns the most cells that a row of a text file may have. In `A3;Vice; small;45.00;2`, a separator within the name
     /// has moved the later cells.
     pub(crate) fn width_max(&self, headings: &Headings) -> usize {
+        let commonest = self.rows_by_width.iter().max_by_key(|(width, rows)| (**rows, Reverse(**width)));
+        let usual_width = commonest.map(|(width, _)| *width);
         if headings.parts.is_empty() {
-            let commonest = self.rows_by_width.iter().max_by_key(|(width, rows)| (**rows, Reverse(**width)));
-            return commonest.map_or(usize::MAX, |(width, _)| *width);
+            return usual_width.unwrap_or(usize::MAX);
         }
 
-        // Some programs end each row with a separator, but not the headings: `A1;Saw;12.50;7;`.
-        let narrowest = self.rows_by_width.first_key_value().map_or(headings.row.width + 1, |(width, _)| *width);
-        headings.row.width.max(narrowest)
+        // Some programs end each row with a separator, but not the headings or a footer: `A1;Saw;12.50;7;`.
+        usual_width.unwrap_or(headings.row.width + 1).max(headings.row.width)
     }
 
     /// Returns whether short rows are an exception. Some programs drop the empty cells at the end of each row.
