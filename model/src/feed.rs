@@ -73,6 +73,9 @@ pub struct FeedSettings {
     /// How exports write the cells with numbers. Without it, the feed keeps the export that it has had.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub export_cells: Option<ExportCells>,
+    /// Headings or letters of the columns that exports write as numbers, whatever the guess and `export_cells` say.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub number_columns: Vec<String>,
     /// Numbers of the rows with the headings; empty if the list has no headings.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub heading_rows: Option<Vec<u32>>,

@@ -4,12 +4,14 @@
 
 mod bound;
 mod column;
+mod export;
 
 use serde::{Deserialize, Serialize};
 
 pub use self::{
     bound::{Bound, Notation},
     column::{ColumnContent, ListNumbers, NumberColumn, NumberColumns},
+    export::FeedExport,
 };
 
 /// The characters that separate thousands with either decimal separator.
@@ -153,10 +155,15 @@ impl<'a> NumberText<'a> {
         self.sign == Sign::Minus || self.may_have_fraction()
     }
 
+    /// Returns whether it is written like an IP address, as the billion `1.095.120.074` is.
+    pub fn may_be_address(&self) -> bool {
+        self.sign == Sign::None && self.with_comma.is_some_and(|digits| digits.is_address())
+    }
+
     /// Returns whether it is rather a code that a spreadsheet would damage, such as `0815`, an EAN, `+49 170` or an IP
     /// address.
     pub fn is_code(&self) -> bool {
-        if self.sign == Sign::None && self.with_comma.is_some_and(|digits| digits.is_address()) {
+        if self.may_be_address() {
             return true;
         }
 
@@ -172,7 +179,7 @@ impl<'a> NumberText<'a> {
         }
     }
 
-    /// Returns whether it stays a text even in a column of numbers.
+    /// Returns whether it looks like a code even in a column of numbers.
     fn is_code_in(&self, column: &NumberColumn) -> bool {
         // `100-` and `(3)` are amounts only beside others with decimal places.
         let is_reference = self.sign == Sign::AccountingMinus && !column.has_fractions;

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-use crate::{
-    item::{Item, Money},
-    number::NumberColumns,
-};
+use crate::item::{Item, Money};
 
 /// Starts a CSV file. Without it, Excel reads the file in the system's code page.
 pub const BYTE_ORDER_MARK: &str = "\u{feff}";
+
+/// Most digits that a spreadsheet keeps of a number.
+const DIGITS_MAX: usize = 15;
 
 /// The value of a cell.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,8 +20,10 @@ pub enum Cell {
     Empty,
     /// Any text.
     Text(String),
-    /// A number, as JSON writes it.
+    /// A number, as JSON writes it. In a workbook, it is a text unless it [fits](fits_spreadsheet).
     Number(String),
+    /// The same in a column of numbers. It stays a number even if a spreadsheet rounds it, so that a sum has it.
+    Measurement(String),
     /// Milliseconds since the Unix epoch.
     Time(i64),
 }
@@ -44,7 +46,7 @@ impl Cell {
         match self {
             Self::Empty => String::new(),
             Self::Text(text) => escape_formula(&text),
-            Self::Number(number) => number,
+            Self::Number(number) | Self::Measurement(number) => number,
             Self::Time(at_ms) => {
                 let at = OffsetDateTime::from_unix_timestamp(at_ms.div_euclid(1000)).ok();
                 at.and_then(|at| at.format(&Rfc3339).ok()).unwrap_or_else(|| at_ms.to_string())
@@ -52,7 +54,8 @@ impl Cell {
         }
     }
 
-    fn from_value(value: &Value) -> Self {
+    /// Returns the cell of a value as it is stored.
+    pub fn from_value(value: &Value) -> Self {
         match value {
             Value::Null => Self::Empty,
             Value::Number(number) => Self::Number(number.to_string()),
@@ -97,15 +100,12 @@ impl FieldColumns {
         self.fields.iter().any(|(known, _)| known == name)
     }
 
-    /// Returns the cells of an item. `numbers` are the columns of its feed whose texts are numbers.
-    pub fn cells(&self, item: &Item, numbers: &NumberColumns) -> Vec<Cell> {
+    /// Returns the cells of an item. `convert` may return another cell for the name and value of a field.
+    pub fn cells(&self, item: &Item, convert: impl Fn(&str, &Value) -> Option<Cell>) -> Vec<Cell> {
         let mut cells = Vec::new();
         for (name, is_money) in &self.fields {
             let value = item.fields.get(name).unwrap_or(&Value::Null);
-            let plain = || {
-                let number = value.as_str().and_then(|text| numbers.exported(name, text));
-                number.map_or_else(|| Cell::from_value(value), Cell::Number)
-            };
+            let plain = || convert(name, value).unwrap_or_else(|| Cell::from_value(value));
             match is_money.then(|| Money::of(value)) {
                 Some(Some(price)) => match value.get("amount").filter(|amount| amount.is_number()) {
                     Some(number) => cells.extend([Cell::from_value(number), Cell::Text(price.currency)]),
@@ -127,6 +127,12 @@ pub fn as_text(value: &Value) -> String {
         (Value::Array(values), _) => values.iter().map(as_text).collect::<Vec<_>>().join(", "),
         (other, _) => other.to_string(),
     }
+}
+
+/// Returns whether a spreadsheet keeps all digits of a number in the notation of JSON.
+pub fn fits_spreadsheet(number: &str) -> bool {
+    let digits = number.split(['e', 'E']).next().unwrap_or(number).replace(['-', '.'], "");
+    digits.trim_start_matches('0').len() <= DIGITS_MAX
 }
 
 /// Puts an apostrophe before each part of a text that a spreadsheet would read as a formula.

@@ -11,7 +11,7 @@ use std::{collections::BTreeMap, ops::Range};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{Notation, NumberText, Separator, is_shortest_form};
+use super::{Notation, NumberText, Separator};
 use crate::{
     change::{FieldChange, NumberChange},
     item::nested,
@@ -30,8 +30,11 @@ pub struct NumberColumns(pub BTreeMap<String, NumberColumn>);
 // Each is an independent observation.
 #[allow(clippy::struct_excessive_bools)]
 pub struct NumberColumn {
-    /// What the cells stand for. Only exports depend on it.
+    /// What the cells seem to stand for. Only exports depend on it.
     pub content: ColumnContent,
+    /// Whether the feed's `number_columns` names the column. That overrules `content`, which counts again without it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_set_to_numbers: bool,
     /// The column's decimal separator, if that is known.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub decimal: Option<Separator>,
@@ -62,11 +65,11 @@ pub struct NumberColumn {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ColumnContent {
-    /// The heading or most of the cells show that they are no quantities. All stay texts.
+    /// The heading or most of the cells show that they are no quantities.
     Codes,
-    /// They may be codes, such as the versions `1.9` and `1.10`. All stay texts, apart from a later `-10.42`.
+    /// They may be codes, such as the versions `1.9` and `1.10`.
     PossibleCodes,
-    /// Nothing tells, as with `12` and `20.5`. A cell is a number if it keeps all its characters as one.
+    /// Nothing tells, as with `12` and `20.5`.
     Unknown,
     /// Amounts or measurements. Release 0.2.5 has stored only such columns.
     #[default]
@@ -94,23 +97,6 @@ impl NumberColumns {
     /// Returns the number that is written in the value of a field, even with a bound or a symbol: 5 for `<5`.
     pub fn written_number(&self, field: &str, value: &Value) -> Option<f64> {
         self.number_by_column(field, value).or_else(|| nested::written_number(value))
-    }
-
-    /// Returns the number in a cell as JSON spells it, for an export. Returns none if the cell stays a text, as `0815`,
-    /// `<5` and `12,5 kg` do.
-    pub fn exported(&self, field: &str, cell: &str) -> Option<String> {
-        let column = self.0.get(field)?;
-        let number = NumberText::parse(cell).filter(|number| !number.is_code_in(column))?;
-        let json = number.to_json(column.decimal)?;
-
-        let is_number = match column.content {
-            ColumnContent::Codes => false,
-            // As a text, a negative number would gain an apostrophe in CSV.
-            ColumnContent::PossibleCodes => json == cell && cell.starts_with('-'),
-            ColumnContent::Unknown => json == cell && is_shortest_form(cell),
-            ColumnContent::Quantities => true,
-        };
-        is_number.then_some(json)
     }
 
     /// Returns the column of a field, if a value cannot be read because that column has no separator.
@@ -198,6 +184,7 @@ impl NumberColumn {
 
         Self {
             content: ColumnContent::join(columns),
+            is_set_to_numbers: columns.iter().any(|column| column.is_set_to_numbers),
             has_thousandths: !is_mixed
                 && columns.iter().any(|column| column.has_thousandths && column.decimal == first),
             decimal: first.filter(|_| !is_mixed),
@@ -270,16 +257,6 @@ mod tests {
 
     fn weight(column: &Value) -> NumberColumns {
         serde_json::from_value(json!({"weight": column})).unwrap()
-    }
-
-    #[test]
-    fn only_the_numbers_of_a_known_column_are_exported_as_numbers() {
-        let columns = weight(&json!({"decimal": ",", "units": ["kg"]}));
-        let cells = ["-10,40", "1.250", "12,5 kg", "0815", "-1+2", "3 weeks"];
-        let exported = cells.map(|cell| columns.exported("weight", cell).unwrap_or_default());
-        assert_eq!(exported, ["-10.40", "1250", "", "", "", ""]);
-        assert_eq!(columns.exported("sku", "4711"), None);
-        assert_eq!(weight(&json!({})).exported("weight", "1.250"), None);
     }
 
     #[test]

@@ -2,6 +2,8 @@
 //!
 //! `TABLES=5000` tries more seeds. A failure names its seed and shows both tables.
 
+use std::collections::BTreeSet;
+
 use rand::{RngExt as _, SeedableRng as _, rngs::SmallRng, seq::IndexedRandom as _};
 use serde_json::json;
 use symphony_model::{
@@ -10,6 +12,7 @@ use symphony_model::{
     feed::FeedMemory,
     item::Item,
     number::{ListNumbers, NumberColumns},
+    table::Cell,
     update::Update,
 };
 
@@ -203,16 +206,26 @@ fn check_limit(case: &Case, first: &Read, second: &Read, side: &str, story: &str
     }
 }
 
+/// A workbook shows a number with the decimal places that are written here.
 fn check_codes(rows: &[Row], list: &Read, story: &str) {
-    for Row { code, .. } in rows {
-        let Some(in_csv) = columns(list).exported("mark", code) else { continue };
-        let in_workbook = in_csv.parse::<f64>().unwrap().to_string();
-        assert_eq!([&in_csv, &in_workbook], [code; 2], "{story}");
+    for (row, cell) in rows.iter().zip(list.exported("mark")) {
+        assert_eq!(cell.into_csv(), row.code, "{story}");
     }
 }
 
+fn check_types(case: &Case, rows: &[Row], list: &Read, story: &str) {
+    let assert_one_type = |field: &str, is_plain: fn(&Row) -> bool| {
+        let plain = rows.iter().zip(list.exported(field)).filter(|(row, _)| is_plain(row));
+        let types: BTreeSet<_> = plain.map(|(_, cell)| matches!(cell, Cell::Text(_))).collect();
+        assert!(types.len() <= 1, "{field} has numbers and texts: {story}");
+    };
+    assert_one_type(case.field, |row| row.is_exact);
+    assert_one_type("mark", |row| !row.code.starts_with('0'));
+    assert_one_type("wind", |_| true);
+}
+
 #[test]
-fn cells_keep_their_numbers_no_crossing_is_silent_and_codes_keep_their_characters() {
+fn cells_keep_their_numbers_no_crossing_is_silent_codes_keep_their_characters_and_no_column_is_mixed() {
     let tables = std::env::var("TABLES").map_or(TABLES, |count| count.parse().unwrap());
     for seed in 0..tables {
         let case = Case::new(seed);
@@ -231,5 +244,7 @@ fn cells_keep_their_numbers_no_crossing_is_silent_and_codes_keep_their_character
         check_limit(&case, &first, &second, "below", &story);
         check_codes(&case.before, &first, &story);
         check_codes(&case.after, &second, &story);
+        check_types(&case, &case.before, &first, &story);
+        check_types(&case, &case.after, &second, &story);
     }
 }

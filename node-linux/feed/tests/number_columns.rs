@@ -1,7 +1,10 @@
 //! The numbers in columns other than the price.
 
-use serde_json::{Value, json};
-use symphony_model::feed::{ExportCells, FeedMemory, LastList, ListReading};
+use serde_json::json;
+use symphony_model::{
+    feed::{ExportCells, FeedMemory, LastList, ListReading},
+    table::Cell,
+};
 
 use crate::reading::{Read, read, read_next};
 
@@ -16,13 +19,13 @@ fn column(heading: &str, cells: &[&str], decimal: Option<&str>) -> Read {
     column_after(heading, cells, decimal, &FeedMemory::New)
 }
 
-/// Returns a field of each item as an export has it. A text is in quotes.
+/// Returns a field of each item as a workbook has it. A text is in quotes.
 fn exported(read: &Read, field: &str) -> String {
-    let columns = read.report.reading.as_ref().unwrap().numbers.as_ref().unwrap();
-    let cell = |value: &Value| {
-        value.as_str().and_then(|text| columns.exported(field, text)).unwrap_or_else(|| value.to_string())
+    let show = |cell| match cell {
+        Cell::Text(text) => format!("{text:?}"),
+        number => number.into_csv(),
     };
-    read.items.iter().map(|item| cell(&item.fields[field])).collect::<Vec<_>>().join(" ")
+    read.exported(field).into_iter().map(show).collect::<Vec<_>>().join(" ")
 }
 
 #[test]
@@ -200,7 +203,7 @@ fn one_cell_makes_no_numbers_of_codes() {
     for (before, after, cells) in [
         (["1.10", "1.20"], ["1.10", "2.0+"], r#""1.10" "2.0+""#),
         (["1200.10", "1300.10"], ["1200.10", "1300,10"], r#""1200.10" "1300,10""#),
-        (["1200", "1300"], ["1200", "692.760"], r#"1200 "692.760""#),
+        (["1200", "1300"], ["1200", "692.760"], r#""1200" "692.760""#),
         (["692.760", "12.100"], ["692.760", "12.101"], r#""692.760" "12.101""#),
     ] {
         let first = column("mark", &before, Some(",")).memory();
@@ -223,10 +226,10 @@ fn the_heading_of_a_code_counts_more_than_its_cells() {
 }
 
 #[test]
-fn a_first_fragile_code_leaves_the_other_cells_as_they_were() {
+fn a_first_fragile_code_keeps_its_characters() {
     for (heading, field) in [("Drawing number", "drawing_number"), ("No. of items", "no_of_items")] {
         let first = column(heading, &["15", "150"], Some(",")).memory();
-        assert_eq!(exported(&column_after(heading, &["15", "1.300"], Some(","), &first), field), r#"15 "1.300""#);
+        assert_eq!(exported(&column_after(heading, &["15", "1.300"], Some(","), &first), field), r#""15" "1.300""#);
     }
 }
 
@@ -242,9 +245,9 @@ fn only_thousands_beside_smaller_numbers_show_quantities() {
 }
 
 #[test]
-fn a_first_frost_among_possible_codes_is_a_number() {
+fn a_first_frost_makes_numbers_of_possible_codes() {
     let first = column("reading", &["2.50", "3.10"], None).memory();
-    assert_eq!(exported(&column_after("reading", &["-10.42", "3.10"], None, &first), "reading"), r#"-10.42 "3.10""#);
+    assert_eq!(exported(&column_after("reading", &["-10.42", "3.10"], None, &first), "reading"), "-10.42 3.10");
 }
 
 #[test]
@@ -275,7 +278,43 @@ fn a_last_zero_is_a_number_only_under_the_heading_of_a_quantity() {
     }
 
     let first = column("level", &["1.8", "1.9"], None).memory();
-    assert_eq!(exported(&column_after("level", &["1.8", "1.10"], None, &first), "level"), r#"1.8 "1.10""#);
+    assert_eq!(exported(&column_after("level", &["1.8", "1.10"], None, &first), "level"), "1.8 1.10");
+}
+
+#[test]
+fn a_billion_beside_millions_makes_no_codes_of_them() {
+    assert_eq!(exported(&column("weight", &["234.689.600", "1.095.120.074"], None), "weight"), "234689600 1095120074");
+    assert_eq!(exported(&column("weight", &["0", "10.100.100.101"], None), "weight"), r#""0" "10.100.100.101""#);
+}
+
+#[test]
+fn named_columns_are_numbers_until_the_setting_is_removed() {
+    let list = "sku;name;Humidity;MPN;Version|A1;Hill;45.20;1.10;1.10|A2;Lake;<1;0815;1.9";
+    let fields = |read: &Read| ["mpn", "version"].map(|field| exported(read, field));
+    let settings =
+        |named: &[&str], cells| json!({"columns": {"price": ""}, "number_columns": named, "export_cells": cells});
+
+    for cells in ["numbers", "texts"] {
+        let guessed = read_next(list, settings(&[], cells), &FeedMemory::New);
+        assert_eq!(fields(&guessed), [r#""1.10" "0815""#, r#""1.10" "1.9""#]);
+
+        let named = read_next(list, settings(&["humidity", "MPN", "E"], cells), &guessed.memory());
+        assert_eq!(fields(&named), [r#"1.10 "0815""#, "1.10 1.9"]);
+        assert_eq!(exported(&named, "humidity"), r#"45.20 "<1""#);
+        assert_eq!(named.items, guessed.items);
+
+        assert_eq!(fields(&read_next(list, settings(&[], cells), &named.memory())), fields(&guessed));
+    }
+}
+
+#[test]
+fn a_named_column_that_cannot_be_numbers_is_reported() {
+    let remarks = |named: &str| {
+        let settings = json!({"columns": {"price": ""}, "number_columns": [named]});
+        let report = read_next("sku;name;stock;Version|1;Hill;4;1.250", settings, &FeedMemory::New).report;
+        (report.notes.iter().filter(|note| note.contains("`number_columns`")).count(), report.warnings.len())
+    };
+    assert_eq!(["stock", "Rain", "sku", "Version"].map(remarks), [(0, 0), (1, 0), (1, 0), (0, 1)]);
 }
 
 #[test]

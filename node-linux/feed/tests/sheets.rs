@@ -82,5 +82,5 @@ fn another_sheet_tells_the_separator_of_a_sheet_that_shows_none() {
     let settings = serde_json::json!({"name": "acme", "sheet": "*", "columns": {"price": ""}});
     let settings = serde_json::from_value(settings).unwrap();
     let (report, _) = symphony_feed::check(workbook(&sheets).into(), &settings, symphony_feed::Scope::Whole);
-    assert_eq!(report.reading.unwrap().numbers.unwrap().exported("weight", "1.250").as_deref(), Some("1250"));
+    assert_eq!(report.reading.unwrap().numbers.unwrap().number("weight", &"1.250".into()), Some(1250.0));
 }

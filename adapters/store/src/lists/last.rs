@@ -8,9 +8,9 @@ use std::collections::HashMap;
 use serde::Deserialize;
 use serde_json::Value;
 use symphony_model::{
-    feed::{ExportCells, ItemSummary, LastList, ListReading, PriceList, link},
+    feed::{ItemSummary, LastList, ListReading, PriceList, link},
     item::Money,
-    number::NumberColumns,
+    number::{FeedExport, NumberColumns},
     records::Token,
 };
 use symphony_protocols::sql::DatabaseError;
@@ -76,21 +76,21 @@ impl Store {
 
     /// Returns the columns with numbers of each feed, by its name.
     pub async fn number_columns(&self) -> Result<HashMap<String, NumberColumns>, DatabaseError> {
-        self.number_columns_where(|_| true).await
+        Ok(self.last_readings().await?.filter_map(|(feed, reading)| Some((feed, reading.numbers?))).collect())
     }
 
-    /// Works like [`Store::number_columns`] for the feeds whose exports have numbers.
-    pub async fn exported_number_columns(&self) -> Result<HashMap<String, NumberColumns>, DatabaseError> {
-        self.number_columns_where(|reading| reading.export_cells() == ExportCells::Numbers).await
+    /// Returns how the columns of each feed are exported, by its name.
+    pub async fn feed_exports(&self) -> Result<HashMap<String, FeedExport>, DatabaseError> {
+        let export = |(feed, reading): (String, ListReading)| {
+            let cells = reading.export_cells();
+            Some((feed, FeedExport::new(reading.numbers?, cells)))
+        };
+        Ok(self.last_readings().await?.filter_map(export).collect())
     }
 
-    async fn number_columns_where(
-        &self,
-        is_chosen: fn(&ListReading) -> bool,
-    ) -> Result<HashMap<String, NumberColumns>, DatabaseError> {
-        let mut rows: Vec<LastListRow> = self.read("SELECT feed, list FROM last_lists", &[]).await?.all()?;
-        rows.retain(|row| is_chosen(&row.list.reading));
-        Ok(rows.into_iter().filter_map(|row| Some((row.feed, row.list.reading.numbers?))).collect())
+    async fn last_readings(&self) -> Result<impl Iterator<Item = (String, ListReading)>, DatabaseError> {
+        let rows: Vec<LastListRow> = self.read("SELECT feed, list FROM last_lists", &[]).await?.all()?;
+        Ok(rows.into_iter().map(|row| (row.feed, row.list.reading)))
     }
 
     /// Returns the row in `price_lists` of the list that a feed has stored last.

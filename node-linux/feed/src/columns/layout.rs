@@ -157,7 +157,7 @@ impl Layout {
         layout.check_ignored(settings, remarks)?;
         let numbers = layout.read_columns(table, view, context, row_limit, remarks)?;
         layout.others.retain(|column, _| block_len.is_none_or(|len| *column < len));
-        layout.surveyed = numbers.finish(&layout, memory);
+        layout.surveyed = numbers.finish(&layout, context, remarks);
         Ok(layout)
     }
 

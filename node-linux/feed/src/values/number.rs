@@ -29,6 +29,8 @@ pub(crate) struct SurveyedColumn {
     /// The column in the words of a message.
     pub(crate) name: String,
     pub(crate) heading: NumberHeading,
+    /// Whether the setting `number_columns` names it.
+    pub(crate) is_set_to_numbers: bool,
     pub(crate) statistics: NumberStatistics,
     /// The same column in the last list.
     pub(crate) last: Option<NumberColumn>,
@@ -84,9 +86,15 @@ impl SurveyedColumn {
     pub(crate) fn decide(&self, hints: Hints) -> Option<NumberColumn> {
         let NumberStatistics { cells, signs, has_numbers, has_fractions, .. } = &self.statistics;
         let last = self.last.as_ref();
+        let is_set_to_numbers = self.is_set_to_numbers;
         if !has_numbers {
             // A column keeps its separator while it is empty.
-            return last.map(|last| NumberColumn { problem: None, needs_decimal: false, ..last.clone() });
+            return last.map(|last| NumberColumn {
+                is_set_to_numbers,
+                problem: None,
+                needs_decimal: false,
+                ..last.clone()
+            });
         }
 
         let choice = separator::choose(cells, last, self.heading == NumberHeading::Stock, hints);
@@ -100,13 +108,14 @@ impl SurveyedColumn {
             ColumnContent::Unknown => self.heading == NumberHeading::Code,
             ColumnContent::Quantities => false,
         };
-        let doubt = choice.doubt.filter(|_| !has_no_numbers);
+        let doubt = choice.doubt.filter(|_| is_set_to_numbers || !has_no_numbers);
 
         let continued = last.filter(|last| last.decimal == decimal);
         let marks = cells.ambiguous_marks().union(continued.map(separator::earlier_marks).unwrap_or_default());
         let has_mark = |mark: Option<Separator>| mark.is_some_and(|mark| marks.has(mark));
         Some(NumberColumn {
             content,
+            is_set_to_numbers,
             decimal,
             problem: doubt.map(|doubt| doubt.describe(&self.name)),
             problem_ms: None,

@@ -9,6 +9,8 @@ use symphony_feed::{CheckedList, StoredItems, check_changes};
 use symphony_model::{
     feed::{FeedMemory, ListReport},
     item::Item,
+    number::FeedExport,
+    table::Cell,
 };
 
 /// The start of 15 June 2026.
@@ -82,6 +84,16 @@ impl Read {
 
     pub(crate) fn memory(&self) -> FeedMemory {
         FeedMemory::Reading(self.report.reading.clone().unwrap())
+    }
+
+    /// Returns a field of each item as a workbook has it.
+    pub(crate) fn exported(&self, field: &str) -> Vec<Cell> {
+        let reading = self.report.reading.as_ref().unwrap();
+        let mut export = FeedExport::new(reading.numbers.clone().unwrap(), reading.export_cells());
+        self.items.iter().for_each(|item| export.note(item));
+
+        let values = self.items.iter().map(|item| item.fields.get(field).unwrap_or(&Value::Null));
+        values.map(|value| export.workbook_cell(field, value).unwrap_or_else(|| Cell::from_value(value))).collect()
     }
 
     pub(crate) fn doubts(&self) -> String {

@@ -11,18 +11,18 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 use symphony_model::{
     change::{Change, ChangeKind, ChangeQuery},
-    item::Money,
+    item::{Item, Money},
     listing::{
         ItemSelection, ListedItem, SiteState,
         comparison::{ComparedProduct, ComparisonSelection, Grouping},
         sources::Staleness,
     },
-    number::NumberColumns,
+    number::FeedExport,
     records::{Page, StoredFile},
     stock::Stock,
     table::{Cell, FieldColumns},
 };
-use symphony_store::{DatabaseError, Store, with_heavy_permit};
+use symphony_store::{DatabaseError, ItemScan, Store, with_heavy_permit};
 
 use super::{
     ExportFormat,
@@ -68,22 +68,10 @@ impl List for ItemSelection {
             "other_fields",
         ];
         let client = output.client();
-        let mut fields = BTreeMap::<String, bool>::new();
-        let note_fields = |listed: &ListedItem| {
-            for (name, value) in listed.stored.item.values() {
-                if fields.len() < FIELD_COLUMNS_MAX || fields.contains_key(name) {
-                    let is_money = fields.entry(name.to_owned()).or_default();
-                    *is_money = *is_money || Money::of(value).is_some();
-                }
-            }
-        };
-        let mut numbers = HashMap::new();
-        let scan = client.wait_for(async {
-            let scan = database.scan_items(&self.without_blanks(), note_fields).await?;
-            // The scan comes first, because it may find the items of a list that is stored meanwhile.
-            numbers = database.exported_number_columns().await?;
-            Ok::<_, DatabaseError>(scan)
-        });
+        let mut survey = ItemSurvey::default();
+        let selection = self.without_blanks();
+        let scan = client.wait_for(survey.scan(database, &selection));
+        let ItemSurvey { fields, feeds } = survey;
         // A failure is passed on as the first row, so that `format.write` marks the export as incomplete.
         let (mut scan, failure) = scan.map_or_else(|error| (None, Some(Err(error))), |scan| (Some(scan), None));
         let batches = iter::from_fn(|| client.wait_for(scan.as_mut()?.next()).transpose());
@@ -94,7 +82,14 @@ impl List for ItemSelection {
             let others = item.values().filter(|(name, _)| !columns.has(name));
             let others: Map<_, _> = others.map(|(name, value)| (name.to_owned(), value.clone())).collect();
             let mut cells = Vec::from([&item.id, &item.site, &item.title, &item.url].map(Cell::text));
-            cells.extend(columns.cells(item, numbers.get(&item.site).unwrap_or(NumberColumns::NONE)));
+            cells.extend(columns.cells(item, |field, value| {
+                let feed = feeds.get(&item.site)?;
+                if format == ExportFormat::Xlsx {
+                    feed.workbook_cell(field, value)
+                } else {
+                    feed.csv_cell(field, value)
+                }
+            }));
             cells.push(text(listed.stock.map(Stock::name)));
             cells.extend(Cell::money(listed.old_price.as_ref()));
             cells.push(percent(listed.price_change()));
@@ -102,6 +97,47 @@ impl List for ItemSelection {
             cells.push(text((!others.is_empty()).then(|| Value::Object(others).to_string())));
             cells
         })
+    }
+}
+
+/// What an export of items must know before its first row.
+#[derive(Default)]
+struct ItemSurvey {
+    /// The fields that get a column, and whether each holds money.
+    fields: BTreeMap<String, bool>,
+    feeds: HashMap<String, FeedExport>,
+}
+
+impl ItemSurvey {
+    /// Notes the first items of a selection, and returns the scan of all.
+    async fn scan<'a>(
+        &mut self,
+        database: &'a Store,
+        selection: &ItemSelection,
+    ) -> Result<ItemScan<'a>, DatabaseError> {
+        self.feeds = database.feed_exports().await?;
+        let scan = database.scan_items(selection, |listed| self.note(&listed.stored.item)).await?;
+
+        // The scan may have found the items of a list that was stored meanwhile.
+        let noted = std::mem::replace(&mut self.feeds, database.feed_exports().await?);
+        for (name, earlier) in noted {
+            if let Some(feed) = self.feeds.get_mut(&name) {
+                feed.keep_notes_of(earlier);
+            }
+        }
+        Ok(scan)
+    }
+
+    fn note(&mut self, item: &Item) {
+        for (name, value) in item.values() {
+            if self.fields.len() < FIELD_COLUMNS_MAX || self.fields.contains_key(name) {
+                let is_money = self.fields.entry(name.to_owned()).or_default();
+                *is_money = *is_money || Money::of(value).is_some();
+            }
+        }
+        if let Some(feed) = self.feeds.get_mut(&item.site) {
+            feed.note(item);
+        }
     }
 }
 

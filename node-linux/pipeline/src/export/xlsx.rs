@@ -11,7 +11,7 @@ use std::{
 
 use flate2::{Compression, write::DeflateEncoder};
 use rawzip::{CompressionMethod, ZipArchiveWriter};
-use symphony_model::table::Cell;
+use symphony_model::table::{Cell, fits_spreadsheet};
 
 /// Most rows of a sheet in Excel, with the headings. Further rows go to the next sheet.
 const SHEET_ROWS_MAX: usize = 1_048_576;
@@ -22,8 +22,11 @@ const SHEET_SIZE_MAX: usize = 2_000_000_000;
 /// Most UTF-16 units of a text in one cell. Excel's limit of 32,767 leaves room for the notes about a continuation.
 const CELL_LEN_MAX: usize = 32_000;
 
-/// Most digits that a spreadsheet keeps of a number. Longer numbers are written as text.
-const DIGITS_MAX: usize = 15;
+/// Most decimal places that Excel shows.
+const PLACES_MAX: usize = 30;
+
+/// Longest whole number that the plain style shows without an exponent.
+const PLAIN_LEN_MAX: usize = 11;
 
 /// The times that a spreadsheet shows as dates: from 1970 to the year 9999.
 const DATES_MS: Range<i64> = 0..253_402_300_800_000;
@@ -37,17 +40,16 @@ const PACKAGE: &str = "http://schemas.openxmlformats.org/package/2006";
 const RELATION: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
 const MEDIA_TYPE: &str = "application/vnd.openxmlformats-officedocument.spreadsheetml";
 
-/// The styles of cells: 0 is plain, 1 a heading, 2 a time, and 3 text that stays text when a user edits it.
-const STYLES: &str = r#"<numFmts count="1"><numFmt numFmtId="164" formatCode="yyyy\-mm\-dd\ hh:mm:ss"/></numFmts>
-<fonts count="2"><font><sz val="11"/><name val="Calibri"/></font><font><b/><sz val="11"/><name val="Calibri"/></font></fonts>
-<fills count="2"><fill><patternFill patternType="none"/></fill><fill><patternFill patternType="gray125"/></fill></fills>
-<borders count="1"><border/></borders><cellStyleXfs count="1"><xf/></cellStyleXfs>
-<cellXfs count="4"><xf xfId="0"/><xf xfId="0" fontId="1" applyFont="1" quotePrefix="1"/>
-<xf xfId="0" numFmtId="164" applyNumberFormat="1"/><xf xfId="0" quotePrefix="1"/></cellXfs>
-<cellStyles count="1"><cellStyle name="Normal" xfId="0" builtinId="0"/></cellStyles>"#;
-const HEADING: u8 = 1;
-const TIME: u8 = 2;
-const TEXT: u8 = 3;
+/// The styles of cells. The first is plain.
+const HEADING: usize = 1;
+const TIME: usize = 2;
+/// Text that stays text when a user edits it.
+const TEXT: usize = 3;
+/// A whole number with all its digits. The next style has one decimal place, and so on up to [`PLACES_MAX`].
+const FIXED: usize = 4;
+
+/// The first id of a number format that is not built in (section 18.8.30).
+const OWN_FORMAT_ID: usize = 164;
 
 type Rows<'a> = &'a mut dyn Iterator<Item = io::Result<Vec<Cell>>>;
 
@@ -79,7 +81,7 @@ fn write_sheets_of(rows_max: usize, output: &mut dyn Write, headings: &[&str], r
     );
     let workbook = format!(r#"<workbook xmlns="{MAIN}" xmlns:r="{RELATION}"><sheets>{sheets}</sheets></workbook>"#);
     for (name, content) in [
-        ("xl/styles.xml", format!(r#"<styleSheet xmlns="{MAIN}">{STYLES}</styleSheet>"#)),
+        ("xl/styles.xml", styles()),
         ("xl/workbook.xml", workbook),
         ("xl/_rels/workbook.xml.rels", all(relations)),
         ("_rels/.rels", all(relation("workbook", "officeDocument", "xl/workbook.xml"))),
@@ -88,6 +90,29 @@ fn write_sheets_of(rows_max: usize, output: &mut dyn Write, headings: &[&str], r
         part(&mut archive, name, |xml| xml.write_all(content.as_bytes()))?;
     }
     archive.finish().map(drop).map_err(io::Error::other)
+}
+
+/// Returns the style sheet, with the styles from [`HEADING`] to [`FIXED`] and its decimal places.
+fn styles() -> String {
+    let mut formats = format!(r#"<numFmt numFmtId="{OWN_FORMAT_ID}" formatCode="yyyy\-mm\-dd\ hh:mm:ss"/>"#);
+    let mut fixed_styles = String::new();
+    for places in 0..=PLACES_MAX {
+        let id = OWN_FORMAT_ID + 1 + places;
+        formats += &format!(r#"<numFmt numFmtId="{id}" formatCode="{:.places$}"/>"#, 0.0);
+        fixed_styles += &format!(r#"<xf xfId="0" numFmtId="{id}" applyNumberFormat="1"/>"#);
+    }
+
+    let format_count = 1 + (PLACES_MAX + 1);
+    let style_count = FIXED + (PLACES_MAX + 1);
+    format!(
+        r#"<styleSheet xmlns="{MAIN}"><numFmts count="{format_count}">{formats}</numFmts>
+<fonts count="2"><font><sz val="11"/><name val="Calibri"/></font><font><b/><sz val="11"/><name val="Calibri"/></font></fonts>
+<fills count="2"><fill><patternFill patternType="none"/></fill><fill><patternFill patternType="gray125"/></fill></fills>
+<borders count="1"><border/></borders><cellStyleXfs count="1"><xf/></cellStyleXfs>
+<cellXfs count="{style_count}"><xf xfId="0"/><xf xfId="0" fontId="1" applyFont="1" quotePrefix="1"/>
+<xf xfId="0" numFmtId="{OWN_FORMAT_ID}" applyNumberFormat="1"/><xf xfId="0" quotePrefix="1"/>{fixed_styles}</cellXfs>
+<cellStyles count="1"><cellStyle name="Normal" xfId="0" builtinId="0"/></cellStyles></styleSheet>"#
+    )
 }
 
 fn relation(id: &str, kind: &str, target: &str) -> String {
@@ -132,7 +157,7 @@ fn sheet(xml: &mut dyn Write, headings: &[&str], rows: &mut Peekable<Rows<'_>>, 
 }
 
 /// Returns a row. The rest of a text that is too long follows in further cells at its end.
-fn row(number: usize, cells: Vec<Cell>, text_style: u8) -> String {
+fn row(number: usize, cells: Vec<Cell>, text_style: usize) -> String {
     let mut xml = String::new();
     let mut continued = String::new();
     let mut free = cells.len();
@@ -147,8 +172,9 @@ fn row(number: usize, cells: Vec<Cell>, text_style: u8) -> String {
             |style, value: &str| format!(r#"<c r="{}{number}" s="{style}"><v>{value}</v></c>"#, column(index));
         let text = match cell {
             Cell::Empty => continue,
-            Cell::Number(value) if is_exact(&value) => {
-                xml += &value_cell(0, &value);
+            Cell::Number(value) if !fits_spreadsheet(&value) => value,
+            Cell::Number(value) | Cell::Measurement(value) => {
+                xml += &value_cell(number_style(&value), &value);
                 continue;
             }
             Cell::Time(at_ms) if DATES_MS.contains(&at_ms) => {
@@ -156,7 +182,7 @@ fn row(number: usize, cells: Vec<Cell>, text_style: u8) -> String {
                 continue;
             }
             Cell::Text(text) => text,
-            other => other.into_csv(),
+            time @ Cell::Time(_) => time.into_csv(),
         };
         let mut target = &mut xml;
         let mut place = index;
@@ -173,9 +199,11 @@ fn row(number: usize, cells: Vec<Cell>, text_style: u8) -> String {
     format!(r#"<row r="{number}">{xml}{continued}</row>"#)
 }
 
-fn is_exact(number: &str) -> bool {
-    let digits = number.split(['e', 'E']).next().unwrap_or(number).replace(['-', '.'], "");
-    digits.trim_start_matches('0').len() <= DIGITS_MAX
+/// Returns the style that shows a number as it is written. The plain one would show `840.0` as 840.
+fn number_style(number: &str) -> usize {
+    let places = number.split_once('.').map_or(0, |(_, fraction)| fraction.len());
+    let is_plain = number.contains(['e', 'E']) || (places == 0 && number.len() <= PLAIN_LEN_MAX);
+    if is_plain { 0 } else { FIXED + places.min(PLACES_MAX) }
 }
 
 /// Splits a text that does not fit into a cell.
@@ -257,6 +285,35 @@ mod tests {
         let mut rows = [Ok(vec![Cell::text("a")]), Err(io::Error::other("away"))].into_iter();
         assert!(write(&mut workbook, &["n"], &mut rows).is_err());
         assert!(rawzip::ZipArchive::from_slice(&workbook).is_err());
+    }
+
+    #[test]
+    fn a_number_shows_the_digits_that_it_was_written_with() {
+        let styles = styles();
+        let after = |text: &str, start: &str| Some(text.split_once(start)?.1.split('"').next()?.to_owned());
+        let format_of = |cell: Cell| {
+            let style: usize = after(&row(1, vec![cell], TEXT), r#" s=""#)?.parse().ok()?;
+            let definition = styles.split_once("<cellXfs")?.1.split("<xf ").nth(1 + style)?;
+            let id = after(definition, r#"numFmtId=""#)?;
+            after(&styles, &format!(r#"numFmtId="{id}" formatCode=""#))
+        };
+
+        for (number, format) in [
+            ("840.0", Some("0.0")),
+            ("-0.750", Some("0.000")),
+            ("1095120074123", Some("0")),
+            ("12", None),
+            ("1.5e-9", None),
+        ] {
+            assert_eq!(format_of(Cell::Number(number.to_owned())).as_deref(), format, "{number}");
+        }
+    }
+
+    #[test]
+    fn only_a_measurement_may_be_rounded() {
+        let long = || "0.30000000000000004".to_owned();
+        let is_number = |cell| row(1, vec![cell], TEXT).contains("<v>0.30000000000000004</v>");
+        assert_eq!([Cell::Measurement(long()), Cell::Number(long())].map(is_number), [true, false]);
     }
 
     #[test]

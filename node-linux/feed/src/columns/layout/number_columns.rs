@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 
 use symphony_model::{
-    feed::{ColumnRole, FeedMemory, FeedSettings},
+    feed::{ColumnRole, FeedSettings},
     number::{ColumnContent, NumberColumn, NumberColumns, Separator},
 };
 
-use super::Layout;
+use super::{Context, Layout};
 use crate::{
     cell::Row,
     columns::roles::{self, role_of},
     formats::table::View,
+    remarks::Remarks,
     rows::parse::STOCK_FIELD,
     values::number::{Hints, NumberStatistics, Separators, SurveyedColumn},
     vocabulary::{CODES, hint::NumberHeading},
@@ -64,7 +65,13 @@ impl NumberSurvey {
     }
 
     /// Returns the columns by the names of their fields, once the `layout` has those.
-    pub(super) fn finish(self, layout: &Layout, memory: &FeedMemory) -> BTreeMap<String, SurveyedColumn> {
+    pub(super) fn finish(
+        self,
+        layout: &Layout,
+        Context { settings, memory, .. }: Context<'_>,
+        remarks: &mut Remarks,
+    ) -> BTreeMap<String, SurveyedColumn> {
+        let named = layout.named_number_columns(settings, remarks);
         let last = memory.reading().and_then(|last| last.sheet_numbers.as_ref().or(last.numbers.as_ref()));
         // Release 0.2.5 has stored only the columns that it exported as numbers.
         let lacks_texts = last.is_some() && memory.reading().is_some_and(|last| last.export_cells.is_none());
@@ -76,9 +83,11 @@ impl NumberSurvey {
             if last.is_none() && lacks_texts && statistics.has_numbers() {
                 last = Some(NumberColumn { content: ColumnContent::Codes, ..NumberColumn::default() });
             }
-            surveyed.insert(field.to_owned(), SurveyedColumn { name, heading, statistics, last });
+            let is_set_to_numbers = named.contains(&column);
+            surveyed.insert(field.to_owned(), SurveyedColumn { name, heading, is_set_to_numbers, statistics, last });
         };
-        for (column, field) in layout.others.iter().filter(|(column, _)| !layout.is_identifier(**column)) {
+        let may_have_numbers = |column: usize| named.contains(&column) || !layout.is_identifier(column);
+        for (column, field) in layout.others.iter().filter(|(column, _)| may_have_numbers(**column)) {
             let heading = NumberHeading::from_heading(layout.headings.text(*column));
             add(*column, field, heading, self.columns.get(*column).cloned().unwrap_or_default());
         }
@@ -124,6 +133,24 @@ impl Layout {
             Some((field.clone(), column.decide(hints)?))
         };
         self.numbers = NumberColumns(self.surveyed.iter().filter_map(decide).collect());
+    }
+
+    /// Returns the columns that the setting `number_columns` names, and reports its entries that have no effect.
+    fn named_number_columns(&self, settings: &FeedSettings, remarks: &mut Remarks) -> Vec<usize> {
+        const NUMBER_ROLES: [ColumnRole; 3] = [ColumnRole::Price, ColumnRole::Stock, ColumnRole::Availability];
+        let has_number_role = |column| NUMBER_ROLES.iter().any(|role| self.roles.get(role) == Some(&column));
+
+        let mut named = Vec::new();
+        for heading in &settings.number_columns {
+            match self.headings.column(heading) {
+                Some(column) if self.others.contains_key(&column) || has_number_role(column) => named.push(column),
+                Some(_) => remarks.note(format!(
+                    "`number_columns` names {heading:?}, but that column is left out, or has a purpose such as `sku`"
+                )),
+                None => remarks.note(format!("`number_columns` names {heading:?}, but there is no such column")),
+            }
+        }
+        named
     }
 
     /// Returns whether a column names things. Its `1.10` is no 1.1.

@@ -44,6 +44,8 @@ pub(super) struct ContentSigns {
     others: u64,
     /// Numbers such as `0815`.
     codes: u64,
+    /// Those of the codes that may be an IP address.
+    addresses: u64,
     /// Other numbers that have a minus or decimal places.
     measurements: u64,
     /// See [`is_quantity`].
@@ -71,6 +73,7 @@ impl ContentSigns {
         };
         self.numbers += 1;
         self.codes += u64::from(number.is_code());
+        self.addresses += u64::from(number.may_be_address());
         self.measurements += u64::from(!number.is_code() && number.is_negative_or_fractional());
 
         // A typed cell loses nothing, and `0815` or `(3)` stays a text by itself.
@@ -95,7 +98,9 @@ impl ContentSigns {
 
     /// Returns whether most cells with digits are no numbers, or are codes beyond doubt.
     pub(super) fn are_mostly_texts(&self) -> bool {
-        self.others > self.numbers || self.codes > self.measurements
+        // Beside `234.689.600`, `1.095.120.074` is a billion.
+        let billions = if self.has_certain_groups { self.addresses } else { 0 };
+        self.others > self.numbers || self.codes - billions > self.measurements
     }
 
     /// Decides what the column holds. `last` is the same column in the last list.

@@ -2,7 +2,6 @@
 
 use symphony_model::{
     item::Item,
-    number::NumberColumns,
     table::{Cell, FieldColumns},
 };
 
@@ -25,7 +24,7 @@ impl Columns {
         fixed
             .into_iter()
             .chain([Cell::Time(item.scraped_at_ms)])
-            .chain(self.0.cells(item, NumberColumns::NONE))
+            .chain(self.0.cells(item, |_, _| None))
             .map(Cell::into_csv)
     }
 }

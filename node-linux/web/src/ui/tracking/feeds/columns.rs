@@ -50,7 +50,7 @@ const ROLES: [(ColumnRole, &str); 11] = [
 const NAME: [Input; 1] = [Input::new("name", "Name of the list", Control::Text, "It cannot be changed later.")];
 const EVERY: [Input; 1] = [Input::new("every", "How often", Control::Choice(INTERVALS), "")];
 
-const READING: [Input; 12] = [
+const READING: [Input; 13] = [
     Input::new("currency", "Currency", Control::Text, "For prices that name none, such as EUR."),
     Input::new(
         "decimal",
@@ -63,6 +63,12 @@ const READING: [Input; 12] = [
         "Numbers in exports",
         Control::Choice(&[("", "As before"), ("numbers", "As numbers"), ("texts", "As the list writes them")]),
         "A new list exports numbers.",
+    ),
+    Input::new(
+        "number_columns",
+        "Columns that are always numbers",
+        Control::Words,
+        "If an export has them as texts. Headings or letters, with commas between them.",
     ),
     Input::new("price_per", "Divide all prices by", Control::Number, "Such as `100` for cents, or `1` to keep them."),
     Input::new("heading_rows", "Rows with the headings", Control::Numbers, "Such as `3`, or `none`."),
