@@ -72,6 +72,7 @@ mod mails {
 /// Who may write, and the proof that writes work.
 mod fence {
     mod eviction;
+    pub(crate) mod holder;
     pub(crate) mod promotion;
     mod pulse;
 }
@@ -228,7 +229,7 @@ pub use self::{
     dead_letters::{LetterFilter, LetterReason, NewLetter, StoredLetter},
     deferred::Deferred,
     definitions::latest::{DefinitionHead, Revised},
-    fence::promotion::SERVE_LOCK,
+    fence::{holder::Holder, promotion::SERVE_LOCK},
     files::dead::cut_reason,
     heavy::{HeavyPermit, with_heavy_permit},
     items::{batch::MessageBatch, moves::ItemMoves, trial::TrialScope},

@@ -56,6 +56,8 @@ pub const CLAIMS_PATH: &str = "/v1/fault-mails";
 
 /// The dependency of a web node or manager that is down while the database cannot be used.
 pub const DATABASE: &str = "database";
+/// The dependency of a web node that is down while the node leads, but may not have the fence.
+pub const FENCE: &str = "fence";
 /// A side task in the leader's health report. It is down while any message would fail. Managers then blame no message.
 pub const STORAGE: &str = "database_storage";
 /// A side task in the leader's health report. It is down after a failed write, until a write of that kind succeeds.

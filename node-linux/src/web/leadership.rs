@@ -46,8 +46,8 @@ impl LeadershipHandle {
         self.0.current()
     }
 
-    /// Ends the promotion to `token`, because the database refused a write with it. The fence is raised again unless a
-    /// later leader holds it.
+    /// Ends the promotion to `token`, because the database refused a write with it. The fence is raised again unless
+    /// another leader holds it and lives.
     pub fn fenced(&self, token: &Token) {
         self.0.fenced(token);
     }

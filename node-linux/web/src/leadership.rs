@@ -6,8 +6,12 @@
 //!
 //! The *fence* is a row in the database with the term and the id of the latest leader. A write carries its leader's *token*,
 //! the same two numbers, and is refused if the fence has others. So a replaced leader cannot write.
+//!
+//! A leader takes the fence only from its own cluster's leader, or from one that has gone. The module `holder` decides that.
 
 mod announce;
+mod fence;
+mod holder;
 pub(crate) mod mail;
 mod promotion;
 #[cfg(test)]
@@ -25,6 +29,7 @@ use symphony_model::{
     api::LeaderInfo,
     records::{Leader, Token},
 };
+use symphony_pipeline::faults::FENCE;
 use symphony_protocols::{driver::Status, http::Health, lease::BootTime};
 use symphony_store::Store;
 use tokio::{
@@ -33,10 +38,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use self::{
-    announce::Announcer,
-    promotion::{DatabaseFence, Promoter},
-};
+use self::{announce::Announcer, fence::DatabaseFence, promotion::Promoter};
 
 /// Who leads, and whether this node may write.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -90,6 +92,8 @@ pub struct LeadershipHandle {
     pub original: Option<Arc<dyn StatusSource>>,
     /// The leader at the fence, as this node last saw it.
     pub fence: watch::Receiver<Option<Leader>>,
+    /// Whether this node has found that no other cluster uses the database.
+    pub(crate) is_database_free: watch::Receiver<bool>,
     fenced: mpsc::Sender<Token>,
 }
 
@@ -133,8 +137,8 @@ impl LeadershipHandle {
         }
     }
 
-    /// Ends the promotion to `token`, because the database refused a write with it. The fence is raised again unless a
-    /// later leader holds it.
+    /// Ends the promotion to `token`, because the database refused a write with it. The fence is raised again unless
+    /// another leader holds it and lives.
     pub fn fenced(&self, token: &Token) {
         // If the channel is full, the same report is already on its way.
         let _ = self.fenced.try_send(token.clone());
@@ -175,8 +179,8 @@ pub fn start(
     shutdown: CancellationToken,
 ) -> (LeadershipHandle, JoinHandle<()>) {
     let PromotionConfig { url, managers, database, client, raise, health, mails } = config;
-    let fence = DatabaseFence { database, cluster, mails };
+    let fence = DatabaseFence { database, cluster, client: client.clone(), url: url.clone(), mails };
     let announcer = Announcer { managers, client };
-    let promoter = Promoter { url, fence, announcer, raise, ownership: health.dependency("fence") };
+    let promoter = Promoter { url, fence, announcer, raise, ownership: health.dependency(FENCE) };
     promotion::start(promoter, election, shutdown)
 }

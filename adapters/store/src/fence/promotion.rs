@@ -1,6 +1,7 @@
 //! Promotion: a new leader raises the fence to its term, and every older leader is refused from then on.
 //!
-//! The fence also names the cluster that owns the database, because the terms of two clusters cannot be compared.
+//! The fence also names the cluster that owns the database, because the terms of two clusters cannot be compared. Two clusters
+//! can have the same name, so a web node also checks that the [holder](Store::holder) is its predecessor, or has gone.
 //!
 //! A *recovery* (`symphony member recover`) restarts a cluster that has lost its majority. The cluster keeps its name,
 //! gets another origin, and jumps to a much higher term. It must be able to take over the database of its former self.
@@ -33,7 +34,7 @@ const TRY_LOCK: &str = "SELECT 1::bigint WHERE pg_try_advisory_xact_lock(hashtex
 const DATED_TERM_MIN: Term = Term(1_000_000_000_000_000);
 
 /// Writes the term `$1`, the holder `$2` and the URL `$3` into the fence, for the cluster `$4`. Changes no row if the fence
-/// has a later term, another holder in this term, or an owner other than `$4` and its predecessor `$5`.
+/// has a later term, another holder in this term, or an owner other than `$4` and the former owner `$5`.
 ///
 /// The term is compared twice. PostgreSQL waits for transactions that hold the row, and then checks the last WHERE against
 /// the term that they left. On SQLite, the triggers would refuse even the attempt to insert a lower term, so NOT EXISTS
@@ -54,25 +55,47 @@ enum IdleWriters {
     Evict,
 }
 
+/// The leader from which a promotion takes the fence.
+#[derive(Clone, Copy)]
+enum Predecessor<'a> {
+    Any,
+    /// Only this one. None stands for a database that has had no leader.
+    Only(Option<&'a Leader>),
+}
+
 impl Store {
     /// Raises the fence to the token of a new leader. From then on, older leaders cannot write.
     ///
     /// A node must not act as leader before this returns. Repeating the call with the same token is harmless. The same
     /// transaction adds `mail` to the outbox, once for each term.
     ///
-    /// This waits for the transactions of a frozen leader. Web nodes therefore call [`Self::take_over`] instead.
+    /// This waits for the transactions of a frozen leader. [`Self::take_over`] does not.
     ///
     /// # Errors
     /// [`DatabaseError::Fenced`] if the fence has a higher term, or another holder in this term.
     /// [`DatabaseError::Foreign`] if the database belongs to another cluster.
     pub async fn promote(&self, leader: &Leader, mail: MailText) -> Result<(), DatabaseError> {
-        self.raise_fence(leader, Some(mail), IdleWriters::Await).await
+        self.raise_fence(leader, Some(mail), IdleWriters::Await, Predecessor::Any).await
     }
 
     /// Does what [`Self::promote`] does, but does not wait for a frozen leader: on PostgreSQL, it ends idle transactions
     /// of Symphony that hold the fence.
     pub async fn take_over(&self, leader: &Leader, mail: impl Into<Option<MailText>>) -> Result<(), DatabaseError> {
-        self.raise_fence(leader, mail.into(), IdleWriters::Evict).await
+        self.raise_fence(leader, mail.into(), IdleWriters::Evict, Predecessor::Any).await
+    }
+
+    /// Does what [`Self::take_over`] does, but only while `predecessor` holds the fence. So of two clusters that find a
+    /// database free at the same time, one gets it.
+    ///
+    /// # Errors
+    /// Also [`DatabaseError::Fenced`] if the fence has another holder.
+    pub async fn succeed(
+        &self,
+        predecessor: Option<&Leader>,
+        leader: &Leader,
+        mail: Option<MailText>,
+    ) -> Result<(), DatabaseError> {
+        self.raise_fence(leader, mail, IdleWriters::Evict, Predecessor::Only(predecessor)).await
     }
 
     /// Returns the name of the cluster that the database belongs to.
@@ -98,6 +121,13 @@ impl Store {
         format!("{}/{:08x}", self.cluster, self.origin)
     }
 
+    /// Returns whether `owner` may be this cluster, or this cluster before a recovery. It may be another one all the same.
+    pub(super) fn passes_for(&self, owner: &Owner, term: Term) -> bool {
+        // Only one `serve` runs on a database, because it holds a lock.
+        let is_serve = owner.cluster == SERVE_OWNER;
+        !is_serve && (owner.cluster == self.own_cluster() || owner.yields_to(&self.cluster, term))
+    }
+
     /// Returns whether the owner is a `symphony serve` that has stopped, so that this cluster may take over its database.
     ///
     /// Only PostgreSQL has the lock that shows this. The demonstration `dev` never takes over the database of a `serve`.
@@ -115,6 +145,7 @@ impl Store {
         Leader { token, url }: &Leader,
         mail: Option<MailText>,
         idle_writers: IdleWriters,
+        predecessor: Predecessor<'_>,
     ) -> Result<(), DatabaseError> {
         let mut session = self.transaction().await?;
         let own = self.own_cluster();
@@ -138,9 +169,16 @@ impl Store {
             waiter.clearing_the_way(session.run(stop_writes, &[])).await?;
         }
 
+        // Promotions take turns from here on, so the holder stays until this one ends.
+        if let Predecessor::Only(expected) = predecessor
+            && write::leader(&mut session).await?.as_ref() != expected
+        {
+            return Err(write::fenced(session).await?);
+        }
+
         // The statement checks term and owner itself, because another promotion may have come first.
-        let predecessor = other_owner.filter(yields).map_or_else(|| own.clone(), |owner| owner.cluster);
-        let raise = session.run(RAISE, &[&token.term, &token.holder, url, &own, &predecessor]);
+        let former_owner = other_owner.filter(yields).map_or_else(|| own.clone(), |owner| owner.cluster);
+        let raise = session.run(RAISE, &[&token.term, &token.holder, url, &own, &former_owner]);
         let is_raised = waiter.clearing_the_way(raise).await?.changed() == 1;
         if !is_raised {
             return Err(match other_cluster(&mut session, &own).await? {
@@ -166,10 +204,10 @@ async fn may_raise(session: &mut Session, token: &Token) -> Result<bool, Databas
 
 /// The cluster that holds the fence.
 #[derive(Deserialize)]
-struct Owner {
+pub(super) struct Owner {
     /// The cluster's name, a slash, and its origin: the hash of its first members. Earlier versions wrote only the name.
-    cluster: String,
-    term: u64,
+    pub(super) cluster: String,
+    pub(super) term: u64,
 }
 
 impl Owner {

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use symphony_pipeline::faults::{DATABASE, STORAGE};
+use symphony_pipeline::faults::{DATABASE, FENCE, STORAGE};
 use symphony_protocols::{
     http::{Dependency, Health, health::DependencyStatus},
     unix_time::now_ms,
@@ -72,8 +72,9 @@ async fn check_regularly(web: &WebState, dependency: &Dependency) {
         let checked = match (obstacle, leadership.leader == Some(leadership.me)) {
             (Err(error), _) => Err(error.to_string()),
             (Ok(Some(reason)), true) => Err(reason),
-            (Ok(None), true) => pulse.check(&web.database).await,
-            (Ok(_), false) => {
+            // The pulse tells other clusters that the holder of the fence lives, so a leader that waits for it sends none.
+            (Ok(None), true) if web.health.error_of(FENCE).is_none() => pulse.check(&web.database).await,
+            (Ok(_), _) => {
                 pulse = Pulse::default();
                 Ok(())
             }

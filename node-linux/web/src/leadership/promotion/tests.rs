@@ -1,8 +1,11 @@
+mod two_clusters;
+
 use std::sync::{
-    Arc,
+    Arc, Mutex,
     atomic::{AtomicBool, AtomicU32, Ordering},
 };
 
+use async_trait::async_trait;
 use symphony_client::WebClient;
 use symphony_protocols::{
     http::{Bearer, Health},
@@ -14,12 +17,20 @@ use tokio::sync::Semaphore;
 use super::*;
 use crate::leadership::testing::{LEASE, status};
 
-/// A fake fence. The test sets how often a promotion fails, and when it may succeed.
+/// A fake fence. The test sets how often a promotion fails, when it may succeed, and what other nodes say.
 #[derive(Clone)]
 struct Door {
     failures: Arc<AtomicU32>,
     open: Arc<Semaphore>,
     at: Arc<watch::Sender<Option<Leader>>>,
+    /// What the holder answers when it is asked, as on SQLite.
+    holder_lives: Arc<AtomicBool>,
+    readings: Arc<AtomicU32>,
+    /// Whether the database belongs to a cluster with another name.
+    is_foreign: Arc<AtomicBool>,
+    is_in_history: bool,
+    /// What this cluster's leader answers its follower.
+    leader_waits: Arc<Mutex<Option<bool>>>,
 }
 
 impl Door {
@@ -29,31 +40,75 @@ impl Door {
             failures: Arc::new(AtomicU32::new(failures)),
             open: Arc::new(Semaphore::new(open)),
             at: Arc::new(watch::Sender::new(None)),
+            holder_lives: Arc::default(),
+            readings: Arc::default(),
+            is_foreign: Arc::default(),
+            is_in_history: false,
+            leader_waits: Arc::default(),
         }
+    }
+
+    /// Returns a fence whose holder lives.
+    fn held_by(holder: Leader) -> Self {
+        let door = Self::new(0, true);
+        door.give_to(holder);
+        door
+    }
+
+    fn give_to(&self, living_holder: Leader) {
+        self.at.send_replace(Some(living_holder));
+        self.holder_lives.store(true, Ordering::SeqCst);
+    }
+
+    /// Waits until the node has acted on a reading of the fence as it is now.
+    async fn until_judged(&self) {
+        let before = self.readings.load(Ordering::SeqCst);
+        eventually(async || self.readings.load(Ordering::SeqCst) >= before + 2).await;
     }
 }
 
 #[async_trait]
 impl Fence for Door {
-    async fn promote(&self, leader: &Leader) -> Result<(), DatabaseError> {
+    async fn promote(&self, predecessor: Option<&Leader>, leader: &Leader) -> Result<(), DatabaseError> {
         let _permit = self.open.acquire().await.unwrap();
         if self.failures.fetch_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1)).is_ok() {
             return Err(DatabaseError::Unavailable("busy".into()));
         }
-        let later = |at: &Leader| {
-            at.token.term > leader.token.term
-                || (at.token.term == leader.token.term && at.token.holder != leader.token.holder)
-        };
-        let stale = self.at.borrow().clone().filter(later);
-        if stale.is_some() {
-            return Err(DatabaseError::Fenced(stale));
+        if self.is_foreign.load(Ordering::SeqCst) {
+            return Err(DatabaseError::Foreign("north".into()));
+        }
+        let at = self.at.borrow().clone();
+        let is_later = at.as_ref().is_some_and(|at| at.token.term >= leader.token.term && at.token != leader.token);
+        if is_later || at.as_ref() != predecessor {
+            return Err(DatabaseError::Fenced(at));
         }
         self.at.send_replace(Some(leader.clone()));
         Ok(())
     }
 
-    async fn leader(&self) -> Result<Option<Leader>, DatabaseError> {
-        Ok(self.at.borrow().clone())
+    async fn holder(&self, _: u64) -> Result<Option<Holder>, DatabaseError> {
+        self.readings.fetch_add(1, Ordering::SeqCst);
+        let is_ambiguous = !self.is_foreign.load(Ordering::SeqCst);
+        Ok(self.at.borrow().clone().map(|leader| Holder {
+            leader,
+            raised_at_ms: 0,
+            pulse: String::new(),
+            is_ambiguous,
+        }))
+    }
+
+    async fn rest(&self) {}
+
+    async fn is_in_history(&self, _: &Holder) -> bool {
+        self.is_in_history
+    }
+
+    async fn waits_for_fence(&self, _: u16) -> Option<bool> {
+        *self.leader_waits.lock().unwrap()
+    }
+
+    async fn ask_holder(&self, _: &Holder) -> Option<bool> {
+        Some(self.holder_lives.load(Ordering::SeqCst))
     }
 }
 
@@ -157,9 +212,11 @@ async fn a_fence_that_moved_on_ends_the_promotion_until_the_next_term() {
     node.handle.fenced(&Token { term: 3, holder: 1 });
     tokio::task::yield_now().await;
     assert_eq!(node.handle.current().promoted, token(4), "news of an earlier term is old");
-    door.at.send_replace(Some(Leader { token: Token { term: 5, holder: 2 }, url: "http://two".into() }));
+    door.give_to(Leader { token: Token { term: 5, holder: 2 }, url: "http://two".into() });
     node.handle.fenced(&Token { term: 4, holder: 1 });
     promoted_becomes(&node, None).await;
+    node.election.send_replace(status(5, Some(2)));
+    eventually(async || node.handle.current().leader_url.is_some()).await;
     node.election.send_replace(won(6));
     promoted_becomes(&node, token(6)).await;
 }
@@ -194,34 +251,18 @@ async fn a_winner_behind_the_fence_asks_for_a_later_term_and_is_promoted_in_it()
     }
 }
 
-/// A fence that belongs to another cluster until the test releases it.
-struct Foreign(Arc<AtomicBool>);
-
-#[async_trait]
-impl Fence for Foreign {
-    async fn promote(&self, _: &Leader) -> Result<(), DatabaseError> {
-        match self.0.load(Ordering::SeqCst) {
-            true => Err(DatabaseError::Foreign("north".into())),
-            false => Ok(()),
-        }
-    }
-
-    async fn leader(&self) -> Result<Option<Leader>, DatabaseError> {
-        Ok(None)
-    }
-}
-
 #[tokio::test]
 async fn a_node_at_another_clusters_database_is_not_ready_and_raises_nothing() {
-    let foreign = Arc::new(AtomicBool::new(true));
-    let mut node = start_with(Foreign(Arc::clone(&foreign)));
-    assert!(node.health.is_ready());
+    let door = Door::new(0, true);
+    door.is_foreign.store(true, Ordering::SeqCst);
+    let mut node = start_with(door.clone());
+    eventually(async || node.health.is_ready()).await;
     node.election.send_replace(won(4));
     eventually(async || !node.health.is_ready()).await;
     let why = node.health.report().dependencies.remove(0).detail.unwrap();
     assert!(why.contains("north"), "{why}");
     assert_eq!((node.handle.current().promoted, node.raised.try_recv().ok()), (None, None));
-    foreign.store(false, Ordering::SeqCst);
+    door.is_foreign.store(false, Ordering::SeqCst);
     promoted_becomes(&node, token(4)).await;
     assert!(node.health.is_ready());
 }

@@ -1,0 +1,53 @@
+//! The holder of the fence, as a node sees it that may have to succeed it.
+
+use serde::Deserialize;
+use symphony_model::records::{Leader, Token};
+use symphony_protocols::sql::DatabaseError;
+use symphony_raft::Term;
+
+use crate::fence::promotion::Owner;
+use crate::store::Store;
+
+const SELECT: &str = "
+    SELECT term, holder, url, raised_at_ms, cluster, (SELECT pulse FROM _sqlx_pulse) AS pulse
+    FROM fence WHERE resource = 'leader'";
+
+/// The leader that holds the fence.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Holder {
+    /// Its token and its URL.
+    pub leader: Leader,
+    /// When it has raised the fence, in milliseconds since the Unix epoch, by the database's clock.
+    pub raised_at_ms: i64,
+    /// The [pulse](Store::pulse), which changes while the holder lives.
+    pub pulse: String,
+    /// Whether the fence's owner leaves it open which cluster the holder leads. Many clusters have the same name and the
+    /// same first members. If this is false, a promotion decides by the owner alone.
+    pub is_ambiguous: bool,
+}
+
+#[derive(Deserialize)]
+struct HolderRow {
+    term: u64,
+    holder: u16,
+    url: String,
+    raised_at_ms: i64,
+    cluster: Option<String>,
+    pulse: Option<String>,
+}
+
+impl Store {
+    /// Returns the holder of the fence, for a node of this cluster in `own_term`.
+    pub async fn holder(&self, own_term: u64) -> Result<Option<Holder>, DatabaseError> {
+        let Some(row) = self.read(SELECT, &[]).await?.first::<HolderRow>()? else { return Ok(None) };
+
+        // A database without an owner was given to the next cluster on purpose.
+        let owner = row.cluster.map(|cluster| Owner { cluster, term: row.term });
+        Ok(Some(Holder {
+            leader: Leader { token: Token { term: row.term, holder: row.holder }, url: row.url },
+            raised_at_ms: row.raised_at_ms,
+            pulse: row.pulse.unwrap_or_default(),
+            is_ambiguous: owner.is_some_and(|owner| self.passes_for(&owner, Term(own_term))),
+        }))
+    }
+}
