@@ -153,7 +153,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
         if let Some(datagram) = self.connections.poll_visitor(local(&self.election), buffer) {
             return Some(datagram);
         }
-        let mut next = self.connections.poll_handshake(now, local(&self.election), self.role() == Role::Leader, buffer);
+        let has_leader = self.leader().is_some();
+        let mut next = self.connections.poll_handshake(now, local(&self.election), has_leader, buffer);
         while next.is_none() {
             let (peer, outgoing) = self.election.poll_message()?;
             let length = self.connections.encrypt(local(&self.election), peer, &outgoing, buffer);

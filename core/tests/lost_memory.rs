@@ -11,7 +11,7 @@ use crate::common::{
     remove, set, voters,
 };
 
-/// The bit of a handshake request that says that its sender leads.
+/// The bit of a handshake request that says that its sender leads, or follows a leader.
 const LEADS: u64 = 2;
 
 #[test]
@@ -184,7 +184,8 @@ fn a_machine_of_an_earlier_founding_is_named_while_it_runs_and_retires_nobody() 
     }
 }
 
-/// Node 3 cannot tell that node 4 is old, and passes on the document in which node 4 has a vote.
+/// Node 3 cannot tell that node 4 is old, and passes on the document in which node 4 has a vote. Node 4 refuses the other
+/// two, so it has no leader while one of them leads.
 #[test]
 fn the_document_of_an_earlier_founding_lets_its_voter_retire_nobody() {
     let mut cluster = Cluster::voters(3);
@@ -197,10 +198,35 @@ fn the_document_of_an_earlier_founding_lets_its_voter_retire_nobody() {
     [1, 2, 4].into_iter().for_each(|id| cluster.stop(id));
     cluster.states.extend((1..=3).map(|id| (id, State::with_value([99; 8]))));
     (1..=4).for_each(|id| cluster.start(id));
+    cluster.command(3, Command::Pause);
     cluster.run(SECOND * 5);
     assert_eq!(cluster.voters_of(1), [1, 2, 3, 4]);
     assert!(retired(&cluster).is_empty());
     assert_eq!(cluster.lease_holders().len(), 1);
+}
+
+/// Both foundings have a node 2, so the new leader refuses the old one, and hears only its follower.
+#[test]
+fn the_follower_of_an_earlier_founding_ends_a_second_leadership() {
+    let (mut cluster, _) = Cluster::elected(1);
+    grow(&mut cluster, 3);
+    (1..=3).for_each(|id| cluster.stop(id));
+    let old_second = cluster.states[&2].clone();
+
+    cluster.states.extend([(1, State::with_value([98; 8])), (2, State::with_value([99; 8]))]);
+    cluster.start(1);
+    cluster.elect();
+    cluster.start(2);
+    grow(&mut cluster, 2);
+
+    // An id has only one address here, so the old node 2 takes the place of the new one.
+    cluster.stop(2);
+    cluster.states.insert(2, old_second);
+    (2..=3).for_each(|id| cluster.start(id));
+    cluster.command(3, Command::Pause);
+    cluster.run(SECOND * 10);
+    assert_eq!(retired(&cluster), [1]);
+    assert_eq!(cluster.lease_holders(), [2]);
 }
 
 #[test]

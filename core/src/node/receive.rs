@@ -183,21 +183,21 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
             FromStranger::Joiner(_) => return Err(DatagramError::Sender),
 
             // One of the two nodes is outdated, so the stranger must not become a peer, nor bring its document.
-            FromStranger::Request { source, origin, leads, conflict: Some(conflict), .. } if own_origin != 0 => {
+            FromStranger::Request { source, origin, has_leader, conflict: Some(conflict), .. } if own_origin != 0 => {
                 let decision = self.decision(conflict);
                 if matches!(decision, Decision::Retire(_)) {
                     // A request can be a replay, so only a reply may retire this node.
-                    self.connections.ask_stranger(id, source, origin, leads);
+                    self.connections.ask_stranger(id, source, origin, has_leader);
                 } else {
                     self.resolve(now, conflict);
                 }
                 if decision == Decision::Alarm && !self.connections.needs_visitor() {
                     // The stranger then keeps asking in turn, so the alarm lasts while it runs.
-                    self.connections.ask_stranger(id, source, origin, leads);
+                    self.connections.ask_stranger(id, source, origin, has_leader);
                 }
             }
             // The cluster may have two leaders. A reply tells more than a request.
-            FromStranger::Request { source, origin, leads: true, has_met_receiver: true, .. }
+            FromStranger::Request { source, origin, has_leader: true, has_met_receiver: true, .. }
                 if self.leader().is_some() =>
             {
                 self.connections.ask_stranger(id, source, origin, true);
@@ -212,8 +212,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Node<PEERS_MAX, VALUE_MAX> 
             _ if self.leader().is_some() => return Err(DatagramError::Sender),
             // This node is joining, and has no origin yet. The stranger may belong to the cluster from before a
             // recovery. So the members in `Config::join` get the restart wait to answer first. After that wait, only a
-            // stranger that leads is heard, because this node's vote could revive a cluster that has lost its majority.
-            FromStranger::Request { leads, .. } if own_origin == 0 && (!leads || self.election.has_just_started()) => {
+            // stranger with a leader is heard, because this node's vote could revive a cluster that has lost its majority.
+            FromStranger::Request { has_leader, .. }
+                if own_origin == 0 && (!has_leader || self.election.has_just_started()) =>
+            {
                 return Err(DatagramError::Sender);
             }
             // The stranger becomes a peer, so that the two nodes can complete a handshake and compare their documents.

@@ -9,7 +9,7 @@ use crate::{
 
 /// The bits of [`Handshake::voted_term`] in a request.
 const EXCLUSIVE_LEASES: u64 = 1;
-const LEADS: u64 = 2;
+const HAS_LEADER: u64 = 2;
 const REPORT_SHIFT: u32 = 2;
 const COUNTER_SHIFT: u32 = 16;
 const CAPACITY_SHIFT: u32 = 48;
@@ -20,7 +20,8 @@ pub(crate) struct Request {
     /// See [`crate::Document::origin`].
     pub(crate) origin: u32,
     pub(crate) has_exclusive_leases: bool,
-    pub(crate) leads: bool,
+    /// Whether it leads, or follows a leader. Releases up to 0.2.6 say so only if they lead.
+    pub(crate) has_leader: bool,
     /// The 14 bits in which the sender's supervisor reports faults.
     pub(crate) report: u16,
     /// [`Capacity::UNKNOWN`] unless the sender has heard that the receiver leads and writes documents.
@@ -59,7 +60,7 @@ pub struct Handshake {
     pub known: Incarnation,
     /// The latest term in which the receiver voted for the sender, as far as the sender knows in this incarnation.
     ///
-    /// In a request, the lowest bit says that the sender has exclusive leases, and the next one that it leads.
+    /// In a request, the lowest bit says that the sender has exclusive leases, and the next one that it has a leader.
     /// The highest 6 bits may have its `PEERS_MAX`, the next 10 its `VALUE_MAX`, up to 1,023, and the next 32 the
     /// highest counter that it has received from `known`. The other 14 bits report faults.
     #[serde(with = "postcard::fixint::le")]
@@ -74,8 +75,8 @@ impl Request {
         if self.has_exclusive_leases {
             bits |= EXCLUSIVE_LEASES;
         }
-        if self.leads {
-            bits |= LEADS;
+        if self.has_leader {
+            bits |= HAS_LEADER;
         }
         Handshake { wants_reply: false, members_digest: self.origin, known: self.known, voted_term: bits }
     }
@@ -85,7 +86,7 @@ impl Request {
         Self {
             origin: handshake.members_digest,
             has_exclusive_leases: bits & EXCLUSIVE_LEASES != 0,
-            leads: bits & LEADS != 0,
+            has_leader: bits & HAS_LEADER != 0,
             report: bits as u16 >> REPORT_SHIFT,
             capacity: Capacity::from_bits((bits >> CAPACITY_SHIFT) as u16),
             known: handshake.known,

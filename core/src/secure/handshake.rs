@@ -73,9 +73,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
         if source.sender != peer.incarnation || remembers.is_some() || must_announce {
             connection.look_for_peer(now, local.settings.timing.heartbeat_interval);
         }
-        if request.leads && !is_familiar(local.state, peer) {
-            // A reply does not say whether its sender leads.
-            self.note_leading_peer(peer.id, source, request.origin);
+        if request.has_leader && !is_familiar(local.state, peer) {
+            // A reply does not say whether its sender has a leader.
+            self.note_peer_with_leader(peer.id, source, request.origin);
         }
         None
     }
@@ -85,7 +85,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
         if is_familiar(state, peer) {
             Standing::Familiar
         } else {
-            Standing::Unfamiliar { leads: self.has_just_led(peer.id, &source.sender, source.counter) }
+            Standing::Unfamiliar { has_leader: self.just_had_leader(peer.id, &source.sender, source.counter) }
         }
     }
 
@@ -186,7 +186,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
         &mut self,
         now: Instant,
         local: Local<'_, PEERS_MAX, VALUE_MAX>,
-        leads: bool,
+        has_leader: bool,
         buffer: &mut [u8],
     ) -> Option<(usize, usize)> {
         if self.retirement.is_some() {
@@ -208,7 +208,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
                     let request = Request {
                         origin,
                         has_exclusive_leases: self.has_exclusive_leases,
-                        leads,
+                        has_leader,
                         report: self.report,
                         capacity,
                         known: peer.incarnation,

@@ -32,7 +32,10 @@ pub(crate) enum Standing {
     /// vote; to a joining node, the members in its configuration.
     Familiar,
     /// Any other node with the key. It may be left over from an earlier founding of the cluster.
-    Unfamiliar { leads: bool },
+    ///
+    /// A follower counts like its leader, because that leader may be unable to speak: two foundings can give its id to
+    /// two devices.
+    Unfamiliar { has_leader: bool },
 }
 
 /// What the sender of a handshake remembers of this node.
@@ -93,17 +96,17 @@ pub(crate) const fn decide(conflict: Conflict, node: Situation) -> Decision {
         // and node 4 leads. Then both backups are restored. That looks like a restart, and 1 and 2 are a majority of the three
         // members that they know, so they elect node 1. Node 4 remembers node 1, but node 1 does not know node 4. So node 1 is
         // the outdated leader, and retires.
-        (Memory::Meeting, Unfamiliar { leads: true }) if node.has_lease => retire,
+        (Memory::Meeting, Unfamiliar { has_leader: true }) if node.has_lease => retire,
         (Memory::Meeting, _) => Decision::Nothing,
 
         // The node could vote twice in one term (rule 7).
         (_, Familiar) => retire,
         // The node could keep a second leader in office, or elect one (rule 9).
-        (_, Unfamiliar { leads: true }) => retire,
+        (_, Unfamiliar { has_leader: true }) => retire,
         // The node elects itself, and no other voter checks its state (rule 9).
-        (_, Unfamiliar { leads: false }) if node.has_only_vote => retire,
+        (_, Unfamiliar { has_leader: false }) if node.has_only_vote => retire,
         // The other voters check this node's state, and no second leader is in sight.
-        (_, Unfamiliar { leads: false }) => Decision::Alarm,
+        (_, Unfamiliar { has_leader: false }) => Decision::Alarm,
     }
 }
 
@@ -152,8 +155,8 @@ mod tests {
         let by = NodeId(4);
         let id_taken = Retire(Retirement::IdTaken { by });
         let rolled_back = Retire(Retirement::RolledBack { by });
-        let leader = Unfamiliar { leads: true };
-        let bystander = Unfamiliar { leads: false };
+        let with_leader = Unfamiliar { has_leader: true };
+        let bystander = Unfamiliar { has_leader: false };
         let voter = Situation { is_joining: false, others_may_answer: false, has_only_vote: false, has_lease: false };
         let working = Situation { has_lease: true, ..voter };
         let alone = Situation { has_only_vote: true, ..working };
@@ -161,14 +164,14 @@ mod tests {
 
         for (remembers, sender, node, expected) in [
             (LaterCounter, Familiar, alone, NewIncarnation),
-            (OtherDevice, leader, joiner, Nothing),
+            (OtherDevice, with_leader, joiner, Nothing),
             (OtherDevice, Familiar, Situation { others_may_answer: true, ..joiner }, Nothing),
             (OtherDevice, Familiar, joiner, id_taken),
-            (Meeting, leader, working, rolled_back),
-            (Meeting, leader, voter, Nothing),
+            (Meeting, with_leader, working, rolled_back),
+            (Meeting, with_leader, voter, Nothing),
             (Meeting, bystander, alone, Nothing),
             (LaterState, Familiar, Situation { others_may_answer: true, ..voter }, rolled_back),
-            (OtherDevice, leader, voter, id_taken),
+            (OtherDevice, with_leader, voter, id_taken),
             (LaterState, bystander, alone, rolled_back),
             (OtherDevice, bystander, working, Alarm),
             (LaterState, bystander, voter, Alarm),

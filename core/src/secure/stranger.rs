@@ -17,14 +17,14 @@ use crate::{
 };
 
 /// How many datagrams a stranger may have sent between its request and its reply. After more, the request may be a
-/// recording from when it led. A leader sends one at every heartbeat interval of the round trip.
+/// recording from when it had a leader. A leader sends one at every heartbeat interval of the round trip.
 const REQUEST_AGE_DATAGRAMS_MAX: u32 = 16;
 
 /// An authentic datagram of a node that is not a peer, but may be a member that this node does not know yet.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum FromStranger<'a> {
     /// A handshake request. It has a `conflict` if it remembers another state of this node.
-    Request { source: Source, origin: u32, leads: bool, has_met_receiver: bool, conflict: Option<Conflict> },
+    Request { source: Source, origin: u32, has_leader: bool, has_met_receiver: bool, conflict: Option<Conflict> },
     /// The reply of a stranger that this node has [asked](Connections::ask_stranger).
     Reply { counter: u32, reply: Reply },
     /// The handshake request of a joining node that has no origin yet.
@@ -40,7 +40,7 @@ pub(crate) enum FromStranger<'a> {
 /// Its incarnation comes from a request, which may be a replay, and it has no replay window. So this node uses only
 /// what stays true in a replay: a newer document, or what the stranger remembers of this node.
 ///
-/// The place also holds the request of an unfamiliar peer that leads: see [`Connections::note_leading_peer`].
+/// The place also holds the request of an unfamiliar peer that has a leader: see [`Connections::note_peer_with_leader`].
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Visitor {
     id: NodeId,
@@ -57,9 +57,9 @@ pub(super) struct Visitor {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Purpose {
     Document,
-    /// The reply to a handshake request. The visitor's own request has said whether it leads.
+    /// The reply to a handshake request. The visitor's own request has said whether it has a leader.
     Reply {
-        leads: bool,
+        has_leader: bool,
     },
 }
 
@@ -113,7 +113,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
         let own = &local.state.document;
         let counter = envelope.header.counter;
         let received = match Payload::new(envelope.header.kind, content) {
-            Payload::Request(request @ Request { origin, leads, .. }) => {
+            Payload::Request(request @ Request { origin, has_leader, .. }) => {
                 let source = Source { sender, counter, is_request: true, knows_receiver: false };
                 if origin == 0 {
                     FromStranger::Joiner(source)
@@ -123,10 +123,10 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
                     return None;
                 } else {
                     let has_met_receiver = envelope.header.to_session != Session(0);
-                    let sender = Standing::Unfamiliar { leads };
+                    let sender = Standing::Unfamiliar { has_leader };
                     let conflict = Memory::from_request(&ends.receiver, self.highest_counter(), &request)
                         .map(|remembers| Conflict { by: from, sender, remembers });
-                    FromStranger::Request { source, origin, leads, has_met_receiver, conflict }
+                    FromStranger::Request { source, origin, has_leader, has_met_receiver, conflict }
                 }
             }
             Payload::Reply(reply) if reply.origin == own.origin => FromStranger::Reply { counter, reply },
@@ -149,26 +149,26 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
     }
 
     /// Asks the sender of a request what it remembers of this node.
-    pub(crate) fn ask_stranger(&mut self, id: NodeId, request: Source, origin: u32, leads: bool) {
-        self.visitor = Some(Visitor::new(id, request, origin, Purpose::Reply { leads }, Some(Owed::Request)));
+    pub(crate) fn ask_stranger(&mut self, id: NodeId, request: Source, origin: u32, has_leader: bool) {
+        self.visitor = Some(Visitor::new(id, request, origin, Purpose::Reply { has_leader }, Some(Owed::Request)));
     }
 
-    /// Returns whether the visitor may bring a document, or may be a second leader.
+    /// Returns whether the visitor may bring a document, or may know a second leader.
     pub(crate) fn needs_visitor(&self) -> bool {
-        self.visitor.as_ref().is_some_and(|visitor| visitor.purpose != Purpose::Reply { leads: false })
+        self.visitor.as_ref().is_some_and(|visitor| visitor.purpose != Purpose::Reply { has_leader: false })
     }
 
-    /// Remembers the request in which an unfamiliar peer has said that it leads. Its connection asks for the reply.
-    pub(super) fn note_leading_peer(&mut self, id: NodeId, request: Source, origin: u32) {
-        self.visitor = Some(Visitor::new(id, request, origin, Purpose::Reply { leads: true }, None));
+    /// Remembers the request in which an unfamiliar peer has said that it has a leader. Its connection asks for the reply.
+    pub(super) fn note_peer_with_leader(&mut self, id: NodeId, request: Source, origin: u32) {
+        self.visitor = Some(Visitor::new(id, request, origin, Purpose::Reply { has_leader: true }, None));
     }
 
-    /// Returns whether a node has said that it leads, shortly before its datagram with this counter.
-    pub(super) fn has_just_led(&self, id: NodeId, incarnation: &Incarnation, counter: u32) -> bool {
+    /// Returns whether a node has said that it has a leader, shortly before its datagram with this counter.
+    pub(super) fn just_had_leader(&self, id: NodeId, incarnation: &Incarnation, counter: u32) -> bool {
         self.visitor.as_ref().is_some_and(|visitor| {
             let is_sender = visitor.id == id && visitor.incarnation == *incarnation;
             let is_recent = counter.wrapping_sub(visitor.request) <= REQUEST_AGE_DATAGRAMS_MAX;
-            is_sender && is_recent && visitor.purpose == Purpose::Reply { leads: true }
+            is_sender && is_recent && visitor.purpose == Purpose::Reply { has_leader: true }
         })
     }
 
@@ -180,7 +180,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
         reply: &Reply,
     ) -> Option<Conflict> {
         let Visitor { id: by, incarnation, .. } = self.visitor?;
-        let sender = Standing::Unfamiliar { leads: self.has_just_led(by, &incarnation, counter) };
+        let sender = Standing::Unfamiliar { has_leader: self.just_had_leader(by, &incarnation, counter) };
         self.visitor = None;
 
         // A node with an intact state forgets a peer only to make room.
@@ -206,7 +206,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
         let Visitor { id: to, incarnation: receiver, origin, request: answers, .. } = *visitor;
         self.sent_to_visitors = self.highest_counter().checked_add(1)?;
         let plaintext = match owed {
-            // The request claims no knowledge and no leadership, so two strangers do not ask each other for ever.
+            // The request claims no knowledge and no leader, so two strangers do not ask each other for ever.
             Owed::Request => Plaintext::Request(Request {
                 origin,
                 has_exclusive_leases: self.has_exclusive_leases,

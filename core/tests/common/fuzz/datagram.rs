@@ -174,6 +174,7 @@ pub fn encode_message(message: &Message) -> Vec<u8> {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Declaration {
     pub is_exclusive: bool,
+    /// Whether the sender leads, or follows a leader.
     pub leads: bool,
     pub peers_max: usize,
     pub value_max: usize,

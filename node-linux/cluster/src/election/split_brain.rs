@@ -15,7 +15,7 @@ use symphony_protocols::{
     lease::Lease,
     task,
 };
-use symphony_raft::Term;
+use symphony_raft::{Alarm, NodeId, Term};
 use tokio::{sync::watch, time::sleep};
 
 use super::{directory::AddressBook, discovery::is_from, members};
@@ -105,8 +105,10 @@ impl Search {
             (false, true) => format!("node {id} at {url} belongs to another cluster of this name"),
             (true, _) => format!("two leaders: node {id} at {url} has a lease at the same time as this node"),
         };
+        // The election raises this alarm about the same node, and the two must not give different advice.
+        let other_cluster = Alarm::OtherCluster { node: NodeId(id) }.to_string();
         let remedy = if !has_other_origin {
-            "stop one of them, and look for a copied state file or a clock that runs at the wrong rate"
+            &other_cluster
         } else if Term(theirs.term.max(own.term)).recoveries() == 0 {
             "they began with different node.members: stop the wrong nodes, delete their state files, and start them \
              again"

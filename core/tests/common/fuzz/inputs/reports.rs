@@ -1,6 +1,6 @@
 //! Puts any report into an authentic handshake request, and lets the supervisors of a leader and a follower read it.
 
-use symphony_raft::{Duration, Incarnation, Instant, NodeId, Role, secure::Handshake, supervisor::Supervisor};
+use symphony_raft::{Duration, Incarnation, Instant, NodeId, secure::Handshake, supervisor::Supervisor};
 
 use crate::common::{
     Cluster, SECOND, VALUE_MAX,
@@ -64,9 +64,9 @@ impl Readers {
     }
 }
 
-/// Returns a request that declares exclusive leases and the sender's role, but no counter and no capacity.
+/// Returns a request that declares exclusive leases and whether the sender has a leader, but no counter and no capacity.
 pub fn plain_request(sender: &Node, to: NodeId) -> Handshake {
-    let leads = sender.role() == Role::Leader;
+    let leads = sender.leader().is_some();
     Handshake {
         wants_reply: false,
         members_digest: sender.document().origin(),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use symphony_raft::{Body, Incarnation, Message, NodeId, Role, Term, Verdict, secure::Handshake};
+use symphony_raft::{Body, Incarnation, Message, NodeId, Term, Verdict, secure::Handshake};
 
 use super::{Cause, retirement::AskedStranger};
 use crate::common::{
@@ -171,7 +171,7 @@ impl<const PEERS: usize, const VALUE: usize> Subject<PEERS, VALUE> {
         require!(DocumentsAdvance, peers_max <= PEERS && value_max <= VALUE, "declares more room than it has");
 
         let Some(run) = self.known(to) else { return };
-        require!(LeadershipIsEarned, leads == (self.record.votes.role == Role::Leader), "misstates whether it leads");
+        require!(LeadershipIsEarned, leads == self.node.leader().is_some(), "misstates whether it has a leader");
         let is_true = known == run && highest_counter == self.record.ledger.link_mut(to).highest_counter();
         require!(OutdatedNodesRetire, is_true, "misstates the latest run or counter of n{}", to.0);
     }
