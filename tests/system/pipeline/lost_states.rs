@@ -32,6 +32,13 @@ pub(crate) fn trials() -> Vec<Trial> {
         trial("lost_states::a_second_cluster_on_one_database_never_leads_and_says_why", PROGRAMS, || {
             block_on(a_second_cluster());
         }),
+        trial(
+            "lost_states::a_cluster_of_the_same_name_gets_the_database_only_when_the_first_has_gone",
+            PROGRAMS,
+            || {
+                block_on(a_namesake());
+            },
+        ),
     ]
 }
 
@@ -75,6 +82,39 @@ async fn a_second_cluster() {
     .await;
     println!("{why}");
     leader_that_stores(&first, &visitor, 0, 1).await;
+}
+
+async fn a_namesake() {
+    let postgres = tokio::task::spawn_blocking(Postgres::start).await.unwrap();
+    let database = postgres.create_database();
+    let (first, second, visitor) = (cluster(1, &database), cluster(1, &database), Visitor::new());
+    let mut first_node = first.start_node(1);
+    let holder = leader_that_stores(&first, &visitor, 0, 1).await;
+
+    // Each start raises the second cluster's term, which so begins equal to the first one's, and ends above it.
+    let mut second_node = second.start_node(1);
+    for _ in 0..holder.term {
+        until_it_names(&first, &second, &visitor).await;
+        second_node.kill();
+        second_node = second.start_node(1);
+    }
+    until_it_names(&first, &second, &visitor).await;
+    assert_eq!(leader_that_stores(&first, &visitor, 0, 2).await, holder);
+
+    first_node.kill();
+    leader_that_stores(&second, &visitor, holder.term, 3).await;
+}
+
+/// Waits until the only node of `waiting` is not ready, and has the only node of `holding` among its problems.
+async fn until_it_names(holding: &Cluster, waiting: &Cluster, visitor: &Visitor) {
+    let holder = &holding.urls()[&1];
+    let status_url = format!("{}/v1/status", waiting.urls()[&1]);
+    until("the holder's name", async || {
+        let status: serde_json::Value = visitor.try_get(&status_url).await?.json().await.ok()?;
+        assert!(!status["promoted"].as_bool()?);
+        (status["readiness"] == "not_ready" && status["problems"].to_string().contains(holder)).then_some(())
+    })
+    .await;
 }
 
 fn cluster(nodes: u16, database: &str) -> Cluster {

@@ -51,3 +51,51 @@ impl Store {
         }))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn leader(term: u64, url: &str) -> Leader {
+        Leader { token: Token { term, holder: 1 }, url: url.to_owned() }
+    }
+
+    async fn open(folder: &tempfile::TempDir) -> Store {
+        Store::open(&format!("sqlite:{}", folder.path().join("s.db").display()), None).await.unwrap()
+    }
+
+    #[tokio::test]
+    async fn a_leader_succeeds_only_the_holder_that_it_has_seen() {
+        let folder = tempfile::tempdir().unwrap();
+        let store = open(&folder).await;
+        let first = leader(1, "http://one");
+        store.succeed(None, &first, None).await.unwrap();
+
+        for late in [leader(1, "http://other"), leader(2, "http://other")] {
+            let refused = store.succeed(None, &late, None).await;
+            assert!(matches!(refused, Err(DatabaseError::Fenced(Some(at))) if at == first));
+        }
+        store.succeed(Some(&first), &leader(2, "http://two"), None).await.unwrap();
+        assert_eq!(store.holder(2).await.unwrap().unwrap().leader, leader(2, "http://two"));
+    }
+
+    #[tokio::test]
+    async fn a_holder_is_ambiguous_unless_the_owner_decides() {
+        const RECOVERED: u64 = 1_000_000_001;
+        let folder = tempfile::tempdir().unwrap();
+        let store = open(&folder).await;
+        let cluster = |name, origin| store.clone().for_cluster(name, origin);
+        let is_ambiguous =
+            async |name, origin, term| cluster(name, origin).holder(term).await.unwrap().unwrap().is_ambiguous;
+
+        cluster("north", 1).succeed(None, &leader(1, "http://one"), None).await.unwrap();
+        assert!(is_ambiguous("north", 1, 2).await && is_ambiguous("north", 2, RECOVERED).await);
+        assert!(!is_ambiguous("north", 2, 2).await && !is_ambiguous("south", 1, 2).await);
+
+        store.disown().await.unwrap();
+        assert!(!is_ambiguous("north", 1, 2).await);
+
+        cluster("serve", 0xfb69_b604).take_over(&leader(2, "http://one"), None).await.unwrap();
+        assert!(!is_ambiguous("serve", 0xfb69_b604, 3).await);
+    }
+}
