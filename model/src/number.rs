@@ -181,8 +181,9 @@ impl<'a> NumberText<'a> {
 
     /// Returns whether it looks like a code even in a column of numbers.
     fn is_code_in(&self, column: &NumberColumn) -> bool {
-        // `100-` and `(3)` are amounts only beside others with decimal places.
-        let is_reference = self.sign == Sign::AccountingMinus && !column.has_fractions;
+        // `100-` and `(3)` are amounts only beside quantities with decimal places.
+        let has_amounts = column.has_fractions && column.content == ColumnContent::Quantities;
+        let is_reference = self.sign == Sign::AccountingMinus && !has_amounts;
         !self.may_have_fraction() && (self.is_code() || is_reference)
     }
 

@@ -253,13 +253,13 @@ mod tests {
     #[test]
     fn an_unknown_column_has_one_type_and_keeps_its_characters() {
         let cases = [
-            (json!(["120.5", "840.0", "0815"]), "120.5 840.0 0815", r#"120.5 840.0 "0815""#),
+            (json!(["120.5", "840.0", "0815", "(3)"]), "120.5 840.0 0815 (3)", r#"120.5 840.0 "0815" "(3)""#),
             (json!(["-3", "-2.50"]), "-3 '-2.50", "-3 -2.50"),
             (json!(["840.0", "1.10"]), "840.0 1.10", r#""840.0" "1.10""#),
             (json!(["15", "+3"]), "15 '+3", r#""15" "+3""#),
             (json!(["15", "1.095.120.074"]), "15 1.095.120.074", r#""15" "1.095.120.074""#),
         ];
-        assert_exports(&json!({"content": "unknown"}), &cases);
+        assert_exports(&json!({"content": "unknown", "has_fractions": true}), &cases);
     }
 
     #[test]
