@@ -16,6 +16,7 @@ from pathlib import Path
 import interface
 from behaviour import programs_see_the_same
 from cluster import NODES, Cluster, Sqlite, postgres, request, run, wait_for
+from feed_exports import a_feed_exports_what_the_release_would
 from lists import lists_keep_their_ids_and_fields
 from load import Load
 from mixed_exec import a_job_never_overlaps_during_an_upgrade
@@ -178,7 +179,7 @@ def main(old, new, *flags):
     with_alerts = [an_upgrade_is_no_price_change] if has_alerts else []
     # Price lists came with the command `export`.
     has_lists = re.search(r"^ +export ", run(old, ".", "--help"), re.MULTILINE)
-    with_lists = [lists_keep_their_ids_and_fields] if has_lists else []
+    with_lists = [lists_keep_their_ids_and_fields, a_feed_exports_what_the_release_would] if has_lists else []
     optional = [*with_serve, *with_alerts, *with_lists, *with_job]
     for check in (settings_and_commands_stay, the_folder_of_dev_opens, *optional):
         print(check.__name__, flush=True)

@@ -1,0 +1,120 @@
+"""Checks that an upgrade keeps the exports of a feed: all of its CSV, and each column of XLSX that has one type.
+
+Usage: feed_exports.py RELEASED_PROGRAM NEW_PROGRAM
+
+The release stores the lists in samples/stations, one after the other. Then it stores the first in another folder, and
+the new program goes on there. Both must export the same after the upgrade, and after each further list.
+"""
+
+import re
+import shutil
+import sys
+import tempfile
+import zipfile
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from xml.etree import ElementTree
+
+from cluster import NODES, Cluster, Sqlite, run
+from waiting import wait_for
+
+LISTS = sorted((Path(__file__).parent / "samples/stations").iterdir())
+# The exports of earlier releases differ in ways that docs/older-releases.md names.
+FIRST_RELEASE = (0, 2, 6)
+# The only correction: release 0.2.6 takes this quantity for an IP address.
+BILLION_AS_TEXT = b"1.095.120.074"
+BILLION = b"1095120074"
+TIME = re.compile(rb"\d{4}-\d\d-\d\dT[\d:]+Z")
+# The cells of the samples that are no plain numbers.
+MARKER_OR_CODE = re.compile(r"0815|192\.168\..*|.*[^-\d.,].*")
+Column = list[str | float | None]
+
+
+@dataclass
+class Export:
+    """The items in CSV without their times, and the columns of the workbook by their headings."""
+
+    csv: bytes
+    columns: dict[str, Column]
+
+
+def read_columns(path: Path) -> dict[str, Column]:
+    with zipfile.ZipFile(path) as workbook:
+        sheet = ElementTree.fromstring(workbook.read("xl/worksheets/sheet1.xml"))
+
+    def read_row(row: ElementTree.Element) -> dict[str, str | float]:
+        texts = {cell: "".join(cell.itertext()) for cell in row}
+        return {it.attrib["r"].rstrip("0123456789"): text if it.get("t") else float(text) for it, text in texts.items()}
+
+    headings, *rows = map(read_row, sheet.iterfind(".//{*}row"))
+    return {str(heading): [row.get(letter) for row in rows] for letter, heading in headings.items()}
+
+
+def export(program: Path, folder: Path) -> Export:
+    for ending in ("csv", "xlsx"):
+        run(program, folder, "export", "items", "--sort", "title", "-o", f"items.{ending}")
+    columns = read_columns(folder / "items.xlsx")
+    del columns["scraped_at"]
+    return Export(TIME.sub(b"", (folder / "items.csv").read_bytes()), columns)
+
+
+def store(cluster: Cluster, sample: Path) -> None:
+    states = ["stored"] * (LISTS.index(sample) + 1)
+    shutil.copy(sample, cluster.folder / "ftp" / f"stations-{sample.name}")
+    wait_for(
+        f"the list {sample.name}", lambda: [row["state"] for row in cluster.database.rows("price_lists")] == states
+    )
+
+
+def exports(first: Path, later: Path, folder: Path) -> Iterator[Export]:
+    """Yields the export of the `later` program after each list. The `first` program stores the first list."""
+    folder.mkdir()
+    with Cluster(folder, Sqlite(folder / "symphony.db")) as cluster:
+        with open(folder / "symphony.toml", "a") as config:
+            config.write('\n[[feeds]]\nname = "stations"\npath = "stations-*.csv"\n')
+        run(first, folder, "key", "gen", "cluster.keys")
+        cluster.start(first, *NODES, "ftp", "manager")
+        cluster.leader()
+        store(cluster, LISTS[0])
+        cluster.stop("manager", *NODES)
+
+        cluster.start(later, *NODES, "manager")
+        cluster.leader()
+        yield export(later, folder)
+        for sample in LISTS[1:]:
+            store(cluster, sample)
+            yield export(later, folder)
+
+
+def is_mixed(column: Column) -> bool:
+    has_plain_text = any(isinstance(cell, str) and not MARKER_OR_CODE.fullmatch(cell) for cell in column)
+    return has_plain_text and any(isinstance(cell, float) for cell in column)
+
+
+def differences(before: Export, after: Export) -> Iterator[str]:
+    if after.csv != before.csv.replace(BILLION_AS_TEXT, BILLION):
+        yield f"the CSV\n{before.csv.decode()}became\n{after.csv.decode()}"
+    for heading, column in before.columns.items():
+        now = after.columns[heading]
+        if is_mixed(now):
+            yield f"{heading} has numbers and texts: {now}"
+        elif now != column and not is_mixed(column):
+            yield f"{heading}: {column} became {now}"
+
+
+def a_feed_exports_what_the_release_would(old: Path, new: Path, folder: Path) -> None:
+    version = run(old, folder, "--version").split()[1]
+    if tuple(map(int, version.split("."))) < FIRST_RELEASE:
+        return
+
+    released = list(exports(old, old, folder / "released"))
+    upgraded = list(exports(old, new, folder / "upgraded"))
+    steps = zip(LISTS, released, upgraded, strict=True)
+    found = [f"after {sample.name}, {it}" for sample, before, after in steps for it in differences(before, after)]
+    assert not found, "the exports differ from the release's:\n" + "\n".join(found)
+
+
+if __name__ == "__main__":
+    with tempfile.TemporaryDirectory() as scratch:
+        a_feed_exports_what_the_release_would(Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve(), Path(scratch))
