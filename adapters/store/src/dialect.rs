@@ -43,6 +43,8 @@ pub(crate) struct Dialect {
     pub(crate) estimates: &'static str,
     /// Most bytes of a file's content in one statement.
     pub(crate) content_part_len: usize,
+    /// Whether each `value ->> 3` of a statement keeps its own copy of the row. See [`Dialect::for_large_rows`].
+    copies_row_per_column: bool,
     /// Is 1 if `$PATH` is the path of a report, and else 0. It must be the expression of the indexes.
     is_report: &'static str,
     /// The index that finds items by their text.
@@ -78,6 +80,27 @@ impl Dialect {
         self.phrases
             .iter()
             .fold(statement, |text, (old, new)| if text.contains(old) { text.replace(old, new) } else { text })
+    }
+
+    /// Prepares a statement that takes many columns from rows of JSON which may have megabytes. Its tables must have no
+    /// column `key`.
+    ///
+    /// SQLite gives an operator with a constant operand registers of its own, which keep their values until the statement
+    /// ends. So 23 columns hold 23 copies of the row: 184 MiB for an item of 4 MiB. `value ->> (3 + 0 * key)` is no
+    /// constant, because `key` is the number of the row, and so all columns share one register.
+    pub(crate) fn for_large_rows(&self, statement: &str) -> String {
+        const COLUMN: &str = "value ->> ";
+        if !self.copies_row_per_column {
+            return statement.to_owned();
+        }
+
+        let mut parts = statement.split(COLUMN);
+        let mut prepared = parts.next().unwrap_or_default().to_owned();
+        for part in parts {
+            let (index, rest) = part.split_at(part.find(|char: char| !char.is_ascii_digit()).unwrap_or(part.len()));
+            prepared.extend([COLUMN, "(", index, " + 0 * key)", rest]);
+        }
+        prepared
     }
 
     /// Returns an expression that is 1 if this column has the path of a scraper's report, and else 0.
@@ -135,6 +158,7 @@ static POSTGRES: Dialect = Dialect {
         (SELECT CAST(reltuples AS BIGINT) FROM pg_class WHERE oid = 'mails'::regclass) AS mails",
     // The driver copies each statement several times.
     content_part_len: 8 * 1024 * 1024,
+    copies_row_per_column: false,
     is_report: "(CAST($PATH ~ '-[0-9]{8}T[0-9]{6}Z-[0-9a-f]{8}(-part[0-9]{3}of[0-9]{3})?[.](csv|json)$' AS INTEGER))",
     text_index: TextIndex::Trigram,
     has_field: "fields ? $FIELD",
@@ -209,6 +233,7 @@ static SQLITE: Dialect = Dialect {
     // Appending rewrites all that is there. In parts of 8 MiB, a file of 56 MiB took 427 MiB of writes instead of 115,
     // and 66 MiB more memory.
     content_part_len: 64 * 1024 * 1024,
+    copies_row_per_column: true,
     is_report: "(replace($PATH, '.json', '.csv') GLOB
     '*-[12][0-9][0-9][0-9][01]???T[0-2]?????Z-[0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f].csv'
     OR replace($PATH, '.json', '.csv') GLOB
@@ -230,6 +255,13 @@ static SQLITE: Dialect = Dialect {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn no_column_of_a_large_row_has_a_constant_index_in_sqlite() {
+        let statement = "SELECT value ->> 0, CAST(value ->> 12 AS BIGINT)";
+        let prepared = "SELECT value ->> (0 + 0 * key), CAST(value ->> (12 + 0 * key) AS BIGINT)";
+        assert_eq!([&SQLITE, &POSTGRES].map(|dialect| dialect.for_large_rows(statement)), [prepared, statement]);
+    }
 
     #[test]
     fn reports_are_told_by_the_indexed_expressions() {

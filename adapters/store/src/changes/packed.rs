@@ -82,7 +82,7 @@ struct Rest<'a> {
 
 pub(super) async fn insert(write: &mut Write, changes: &[Change]) -> Result<(), DatabaseError> {
     let rows = value::rows(&changes.iter().map(pack).collect::<Result<Vec<_>, _>>()?)?;
-    write.session.run(INSERT, &[&rows, &write.now_ms]).await.map(drop)
+    write.session.write_large_rows(INSERT, &[&rows, &write.now_ms]).await
 }
 
 fn pack(

@@ -204,11 +204,11 @@ impl Batches {
         let Self { new, whole, values, noted } = self;
         for (statement, rows) in [(WRITE_NEW, new), (WRITE_ALL, whole), (WRITE_VALUES, values)] {
             if let Some(rows) = rows {
-                write.session.run(statement, &[&rows, &write.now_ms, &write.term]).await?;
+                write.session.write_large_rows(statement, &[&rows, &write.now_ms, &write.term]).await?;
             }
         }
         if let Some(rows) = noted {
-            write.session.run(WRITE_NOTES, &[&rows]).await?;
+            write.session.write_large_rows(WRITE_NOTES, &[&rows]).await?;
         }
         Ok(())
     }

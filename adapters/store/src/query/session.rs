@@ -45,6 +45,17 @@ impl Session {
         Box::pin(async move { self.run_composed(statement.to_owned(), values?).await })
     }
 
+    /// Works like [`Session::run`] for a statement that writes items or changes, whose size only their publisher decides.
+    pub(crate) fn write_large_rows(
+        &mut self,
+        statement: &'static str,
+        parameters: Parameters<'_>,
+    ) -> BoxFuture<'_, Result<(), DatabaseError>> {
+        let statement = self.dialect.for_large_rows(statement);
+        let values = Values::new(parameters);
+        Box::pin(async move { self.run_composed(statement, values?).await.map(drop) })
+    }
+
     /// Runs a statement that is composed of constants. Input from outside belongs in `values`.
     pub(crate) async fn run_composed(&mut self, statement: String, values: Values) -> Result<Rows, DatabaseError> {
         let query = sqlx::query_with(AssertSqlSafe(self.dialect.translate(statement)), values.0);
