@@ -13,7 +13,7 @@ mod steps;
 use std::{
     collections::HashSet,
     sync::{Arc, atomic::Ordering},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use symphony_model::{feed::ListState, records::Token};
@@ -30,6 +30,15 @@ const EVERY: Duration = Duration::from_secs(1);
 /// commit, so each search looks back this far.
 const COMMIT_MS: i64 = 120_000;
 
+/// A search that reads more files than this is followed by a pause, in which new files start no search.
+///
+/// Each search reads the files of the last [`COMMIT_MS`]. Without the pause, 5,000 files that arrive together would be
+/// read 2,500 times each.
+const FILES_WITHOUT_PAUSE_MAX: usize = 100;
+
+/// That pause. It is shorter than [`EVERY`], so that it skips none of the regular searches.
+const PAUSE: Duration = Duration::from_millis(500);
+
 const DAY_MS: i64 = 24 * 3600 * 1000;
 
 /// The search for files in one term, for one set of feeds. The search begins with the oldest file, so a new feed finds
@@ -43,8 +52,19 @@ struct Search {
     clock_steps: u64,
     /// The files from `since_ms` on that this search has added to the queue already.
     seen: HashSet<FetchedFile>,
+    /// The end of the [`PAUSE`] after the last search, if that has read many files.
+    paused_until: Option<Instant>,
     /// The day, counted from 1970, on which the dates of the stored lists were last checked.
     dates_checked_on: Option<i64>,
+}
+
+/// How far a cycle has come.
+enum Cycle {
+    /// The search for new files pauses.
+    Paused,
+    /// All files so far are in the queue of lists.
+    Searched,
+    ReadList,
 }
 
 /// Reads lists while this node leads, until dropped.
@@ -59,31 +79,30 @@ pub(crate) async fn run(web: WebState) {
                 continue;
             }
         };
-        // The result says whether a list was waiting.
         let cycle = async {
             let feeds = Arc::clone(&web.definitions.current().await?.feeds);
-            find_lists(&web, &feeds, &token, &mut search).await?;
-            let Some(next) = web.database.next_price_list().await? else { return Ok(false) };
+            let without_list = find_lists(&web, &feeds, &token, &mut search).await?;
+            let Some(next) = web.database.next_price_list().await? else { return Ok(without_list) };
             // The storing of this list was interrupted. `import` completes it as it was begun, even if a date in the
             // list has passed since. So the next cycle checks the dates again.
             if let Some(search) = search.as_mut().filter(|_| next.list.state == ListState::Storing) {
                 search.dates_checked_on = None;
             }
             let import = Box::pin(import::import(&web, &token, next));
-            web.writes.observe(WriteKind::List, &token, import).await.map(|()| true)
+            web.writes.observe(WriteKind::List, &token, import).await.map(|()| Cycle::ReadList)
         };
-        let begun = std::time::Instant::now();
-        let has_worked = cycle.await;
-        if matches!(has_worked, Ok(false)) {
+        let begun = Instant::now();
+        let outcome = cycle.await;
+        if matches!(outcome, Ok(Cycle::Searched)) {
             // The search that began at `begun` has found no list left to read. `symphony dev` waits for that.
             web.lists_read.send_replace(Some(begun));
         }
-        if matches!(has_worked, Ok(true)) {
+        if matches!(outcome, Ok(Cycle::ReadList)) {
             // The reading of a list is a run, so the outbox may have a summary or alerts to send.
             web.alerting.run_ended.notify_one();
             task.run_again_now();
         }
-        task.finish(&token, has_worked.map(drop));
+        task.finish(&token, outcome.map(drop));
     }
 }
 
@@ -95,7 +114,7 @@ async fn find_lists(
     feeds: &Arc<Feeds>,
     token: &Token,
     search: &mut Option<Search>,
-) -> Result<(), DatabaseError> {
+) -> Result<Cycle, DatabaseError> {
     let clock_steps = clock_steps.load(Ordering::Relaxed);
     search.take_if(|search| search.clock_steps != clock_steps);
     let search = match search {
@@ -114,12 +133,13 @@ async fn find_lists(
                 since_ms: i64::MIN,
                 clock_steps,
                 seen: HashSet::new(),
+                paused_until: None,
                 dates_checked_on: None,
             })
         }
     };
     if feeds.active().next().is_none() {
-        return Ok(());
+        return Ok(Cycle::Searched);
     }
 
     let now_ms = database.now_ms().await?;
@@ -132,12 +152,18 @@ async fn find_lists(
         search.dates_checked_on = today;
     }
 
+    if search.paused_until.is_some_and(|until| Instant::now() < until) {
+        return Ok(Cycle::Paused);
+    }
+
     // The files come in pages, the oldest first. Each page begins at the time at which the page before has ended,
     // because several files may have that time.
     let committed_until_ms = now_ms - COMMIT_MS;
     let mut from_ms = search.since_ms;
+    let mut files_read = 0;
     loop {
         let files = database.fetched_files(from_ms).await?;
+        files_read += files.len();
         let last_ms = files.last().map_or(from_ms, |file| file.stored_at_ms);
         for file in files {
             if let Some(feed) =
@@ -156,7 +182,8 @@ async fn find_lists(
     // again, and skips the files in `seen`.
     search.since_ms = committed_until_ms;
     search.seen.retain(|file| file.stored_at_ms >= committed_until_ms);
-    Ok(())
+    search.paused_until = (files_read > FILES_WITHOUT_PAUSE_MAX).then(|| Instant::now() + PAUSE);
+    Ok(Cycle::Searched)
 }
 
 /// Returns the error for a list that has passed its check, and then fails to be read.
