@@ -3,13 +3,14 @@
 use std::{collections::BTreeMap, fs, path::Path, process::Output};
 
 use serde_json::{Value, json};
+use symphony_test_support::until;
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpListener,
     process::Command,
 };
 
-use crate::{Node, item, offers::offer};
+use crate::{Node, browser, item, offers::offer, signed};
 
 async fn table(node: &Node, path: &str) -> Vec<BTreeMap<String, String>> {
     csv::Reader::from_reader(node.html(path).await.as_bytes()).deserialize().map(Result::unwrap).collect()
@@ -48,6 +49,19 @@ async fn text_from_a_shop_stays_text_and_no_field_is_lost() {
     let cells = ["title", "price", "price_currency", "'=x", "field_id", "z195", "other_fields"].map(|name| &row[name]);
     let others = r#"{"z196":196,"z197":197,"z198":198,"z199":199}"#;
     assert_eq!(cells, ["'=2+2", "'=1+1", "'@EUR", "-1.5", r#"{"a":1}"#, "195", others]);
+}
+
+#[tokio::test]
+async fn a_named_column_is_exported_as_numbers_without_a_new_list() {
+    let leader = Node::start_leader(1).await;
+    leader.store_file(1, "/a.csv", b"sku;name;version\nA1;Cup;1,10\n").await.unwrap();
+    for (named, cell) in [(json!([]), "1,10"), (json!(["Version"]), "1.10"), (json!([]), "1,10")] {
+        let feed = json!({"path": "*.csv", "columns": {"price": ""}, "number_columns": named});
+        let saved = signed(browser().put(format!("{}/v1/feeds/acme", leader.url))).json(&feed).send().await.unwrap();
+        assert!(saved.status().is_success());
+        until(cell, async || table(&leader, "/v1/export/items.csv").await.iter().any(|row| row["version"] == cell))
+            .await;
+    }
 }
 
 #[tokio::test]
