@@ -1,6 +1,7 @@
 //! HTTP servers, clients and the reverse proxy.
 
 pub mod bearer;
+mod body_limit;
 pub mod client;
 mod connections;
 mod drain;
@@ -16,6 +17,7 @@ pub mod target;
 mod to_https;
 
 pub use bearer::{Bearer, BearerError, require_token, require_token_to_change};
+pub use body_limit::BodyLimit;
 pub use client::ClientError;
 pub use health::{Dependency, Health};
 pub use listener::Listener;

@@ -7,7 +7,7 @@ use symphony_client::WebClient;
 use symphony_config::Config;
 use symphony_protocols::{
     driver::Driver,
-    http::{Bearer, Health, Listener},
+    http::{Bearer, BodyLimit, Health, Listener},
     task,
     tls::{Expiry, Tls},
 };
@@ -158,7 +158,7 @@ impl RunningNode {
             is_promoted,
         );
         let election = election::api::router(driver.commander(), driver.status(), book.clone(), bearer.clone());
-        let routes = election.merge(cluster.router(bearer.clone()));
+        let routes = election.merge(cluster.router(bearer.clone())).layer(BodyLimit::USUAL.layer());
         (cluster, routes)
     }
 

@@ -28,7 +28,7 @@ use axum::{
 };
 use symphony_config::Config;
 use symphony_notify::encoded;
-use symphony_protocols::http::{Bearer, Health, Listener, Problem};
+use symphony_protocols::http::{Bearer, BodyLimit, Health, Listener, Problem};
 use symphony_store::{CredentialKind, DatabaseError, Store};
 use tokio::time::timeout;
 
@@ -83,6 +83,7 @@ struct Gate {
 /// Puts the routes of a server behind the gate.
 pub fn protect(router: Router, config: &Config, database: Store, bearer: Bearer, health: &Health) -> Router {
     let gate = Gate { database: Some(database), bearer: bearer.clone(), is_private: config.api.private };
+    let router = router.layer(BodyLimit::USUAL.layer());
     let router = router.layer(middleware::from_fn(heavy_reads::one_at_a_time));
     let router = router.layer(middleware::from_fn_with_state(gate, admit));
     for_browsers(router, config, bearer, health)

@@ -37,7 +37,7 @@ use crate::{
     fetch::client::{FetchOutcome, Fetcher, LIST_SIZE_MAX, Resource},
     page::{FetchedPage, Validators},
     plan::SitePlan,
-    urls::{is_same_site, normalize},
+    urls::{LENGTH_MAX, is_same_site, normalize},
 };
 
 /// Redirects that are followed.
@@ -206,7 +206,8 @@ impl Pages {
 
     /// Returns the URL of the link from a page to the next, or why it cannot be used.
     fn next_url(&self, page: &Url, link: &str) -> Result<Url, String> {
-        let unusable = || format!("its link is no URL of a web server, or too long: {PAGES_REMEDY}");
+        let unusable =
+            || format!("its link is no URL of a web server, or has more than {LENGTH_MAX} bytes: {PAGES_REMEDY}");
         let url = normalize(page, link).ok_or_else(unusable)?;
         if self.needs_tls { with_tls(page, url) } else { Ok(url) }
     }

@@ -365,6 +365,26 @@ async fn a_batch_has_bounds_and_a_form() {
 }
 
 #[tokio::test]
+async fn a_body_that_is_too_large_is_refused_with_the_limit_of_its_route() {
+    let leader = Node::start_leader(1).await;
+    let request = |method, path: &str| signed(browser().request(method, format!("{}{path}", leader.url)));
+    for (method, path, size_max) in [
+        (reqwest::Method::POST, "/v1/items", 16 << 20),
+        (reqwest::Method::PUT, "/v1/rules/mine", 256 << 10),
+        (reqwest::Method::POST, "/v1/watchlist/actions", 2 << 20),
+    ] {
+        let send = |size| {
+            request(method.clone(), path).header("content-type", "application/json").body(vec![b' '; size]).send()
+        };
+        assert_ne!(send(size_max).await.unwrap().status(), 413, "{path}");
+
+        let problem: Value = send(size_max + 1).await.unwrap().json().await.unwrap();
+        assert_eq!(problem["status"], 413, "{path}");
+        assert!(problem["detail"].as_str().unwrap().contains(&size_max.to_string()), "{path}: {problem}");
+    }
+}
+
+#[tokio::test]
 async fn a_file_is_stored_once_and_downloaded_as_it_was() {
     let leader = Node::start_leader(4).await;
     // Larger than one read.

@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use axum::{
     Json, Router,
     body::{Body, Bytes},
-    extract::{DefaultBodyLimit, Request, State},
+    extract::{Request, State},
     http::request::Parts,
     response::Response,
 };
@@ -18,7 +18,7 @@ use symphony_pipeline::{
     previews::{self, SETTINGS_SIZE_MAX},
     stages::{LEADER_ADVICE, StoredFigures, diagnose_database, request_within},
 };
-use symphony_protocols::http::{Problem, Proxy, ProxyError};
+use symphony_protocols::http::{BodyLimit, Problem, Proxy, ProxyError};
 use symphony_service::{Routes, openapi};
 
 use super::WebState;
@@ -104,7 +104,7 @@ pub(crate) fn preview_routes() -> Routes<Managers> {
         .route(previews::site_events_operation(), forward)
         .route(previews::link_operation(), forward)
         .route(previews::sample_operation(), forward)
-        .map_router(|router| router.layer(DefaultBodyLimit::max(SETTINGS_SIZE_MAX)))
+        .map_router(|router| router.layer(BodyLimit(SETTINGS_SIZE_MAX).layer()))
 }
 
 /// Passes a request on to the first manager that can be reached.

@@ -20,13 +20,13 @@ mod widgets;
 
 use axum::{
     Extension, Router,
-    extract::DefaultBodyLimit,
     http::{StatusCode, Uri},
     response::Redirect,
     routing::{get, post},
 };
 use symphony_model::listing::comparison::ComparisonSelection;
 use symphony_pipeline::export;
+use symphony_protocols::http::BodyLimit;
 use tokio_util::sync::CancellationToken;
 
 pub use self::forms::console::DevControl;
@@ -74,7 +74,7 @@ pub(crate) fn routes(frames: Frames) -> Router<WebState> {
 
 /// Returns the routes of the pages for operators. Their event streams end with `stop`.
 pub(crate) fn console_routes(console: Console, stop: &CancellationToken) -> Router {
-    let with_file = DefaultBodyLimit::max(crate::api::files::BODY_SIZE_MAX);
+    let with_file = BodyLimit(crate::api::files::BODY_SIZE_MAX);
     Router::new()
         .merge(LivePage::Cluster.routes(&console, stop))
         .merge(LivePage::Pipeline.routes(&console, stop))
@@ -94,12 +94,12 @@ pub(crate) fn console_routes(console: Console, stop: &CancellationToken) -> Rout
         .route("/app/products/{name}/address", post(watchlist::address::submit))
         .route("/app/add", get(add::page).post(add::submit))
         .route(add::background::ROUTE, get(add::background::page).post(add::background::cancel))
-        .route("/app/import", get(import::page).post(import::submit).layer(with_file))
+        .route("/app/import", get(import::page).post(import::submit).layer(with_file.layer()))
         .route("/app/sites/{name}", get(site::page))
         .route("/app/sites/{name}/edit", get(site::edit).post(site::save))
         .route("/app/sites/{name}/price", get(add::correction).post(add::correct))
-        .route("/app/lists", get(feeds::page).post(feeds::begin).layer(with_file))
-        .route("/app/lists/{name}", get(feeds::edit).post(feeds::upload).layer(with_file))
+        .route("/app/lists", get(feeds::page).post(feeds::begin).layer(with_file.layer()))
+        .route("/app/lists/{name}", get(feeds::edit).post(feeds::upload).layer(with_file.layer()))
         .route("/app/list", post(feeds::submit))
         .route("/app/rules", get(rules::page))
         .route("/app/rules/{name}", get(rules::edit))

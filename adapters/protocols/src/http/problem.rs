@@ -194,7 +194,7 @@ pub async fn from_plain(response: Response) -> Response {
     Response::from_parts(parts, body)
 }
 
-fn has_other_type(response: &Response<Body>) -> bool {
+pub(super) fn has_other_type(response: &Response<Body>) -> bool {
     response
         .headers()
         .get(header::CONTENT_TYPE)

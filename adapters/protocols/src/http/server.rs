@@ -39,6 +39,7 @@ use tower_http::{limit::RequestBodyLimitLayer, timeout::TimeoutLayer, trace::Tra
 use tracing::{debug, warn};
 
 use super::{
+    body_limit::BodyLimit,
     connections::{Activity, Connections, RequestBody, TrackedStream, descriptors_share},
     drain::Drain,
     events::EventStream,
@@ -163,6 +164,7 @@ fn layered(router: Router, hosts: Hosts) -> Router {
     router
         .layer(middleware::from_fn_with_state(hosts, hosts::check))
         .layer(RequestBodyLimitLayer::new(BODY_SIZE_MAX))
+        .layer(middleware::from_fn_with_state(BodyLimit(BODY_SIZE_MAX), BodyLimit::check_length))
         .layer(TimeoutLayer::with_status_code(StatusCode::SERVICE_UNAVAILABLE, REQUEST_TIMEOUT))
         .layer(middleware::map_response(problem::from_plain))
         .layer(middleware::from_fn(measure))
@@ -314,7 +316,7 @@ fn method_label(method: &Method) -> &'static str {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use axum::{Json, extract::DefaultBodyLimit, routing::post};
+    use axum::{Json, routing::post};
     use serde_json::Value;
     use symphony_test_support::in_time;
     use tokio::{
@@ -349,7 +351,7 @@ pub(super) mod tests {
         async fn takes(Json(value): Json<Vec<u8>>) -> String {
             value.len().to_string()
         }
-        let server = start(Router::new().route("/numbers", post(takes).layer(DefaultBodyLimit::max(100)))).await;
+        let server = start(Router::new().route("/numbers", post(takes).layer(BodyLimit(100).layer()))).await;
         let numbers = format!("{}/numbers", server.url);
         let json = |body: &'static str| client().post(&numbers).header("content-type", "application/json").body(body);
         let long = client().post(&numbers).json(&vec![1_u8; 1000]);
@@ -367,6 +369,7 @@ pub(super) mod tests {
             let problem: problem::Problem = response.json().await.unwrap();
             assert_eq!(problem.status, status);
             assert!(!problem.title.is_empty());
+            assert_eq!(problem.detail.is_some_and(|detail| detail.contains("100 bytes")), status == 413);
         }
         assert_eq!(json("[1,2]").send().await.unwrap().text().await.unwrap(), "2");
     }

@@ -2,7 +2,7 @@
 
 use axum::{
     Json,
-    extract::{DefaultBodyLimit, State},
+    extract::State,
     handler::Handler as _,
     http::{HeaderValue, StatusCode, header},
     response::{IntoResponse as _, Response},
@@ -11,7 +11,7 @@ use symphony_model::{
     api::LeaderInfo,
     records::{Leader, Token},
 };
-use symphony_protocols::http::Problem;
+use symphony_protocols::http::{BodyLimit, Problem};
 use symphony_service::{
     Routes,
     format::request::JsonBody,
@@ -31,7 +31,7 @@ pub(crate) fn routes() -> Routes<KnownLeader> {
             Operation::change::<LeaderInfo>(HttpMethod::Put, "/v1/leader", "For web nodes: announce a new leader")
                 .takes::<LeaderInfo>()
                 .fails(409, "The manager knows a later leader."),
-            announce.layer(DefaultBodyLimit::max(BODY_SIZE_MAX)),
+            announce.layer(BodyLimit(BODY_SIZE_MAX).layer()),
         )
 }
 

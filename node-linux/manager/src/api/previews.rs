@@ -2,12 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use axum::{
-    Json, Router,
-    extract::{DefaultBodyLimit, State},
-    http::StatusCode,
-    response::Response,
-};
+use axum::{Json, Router, extract::State, http::StatusCode, response::Response};
 use futures_util::future::BoxFuture;
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -29,7 +24,13 @@ use symphony_pipeline::{
     previews::{self, SETTINGS_SIZE_MAX, SampleRequest, SentSample, Upload},
     problem::read_failed,
 };
-use symphony_protocols::{http::Problem, smtp::MailSettings, task, tls::Tls, unix_time::now_ms};
+use symphony_protocols::{
+    http::{BodyLimit, Problem},
+    smtp::MailSettings,
+    task,
+    tls::Tls,
+    unix_time::now_ms,
+};
 use symphony_service::{
     Routes,
     format::request::JsonBody,
@@ -91,7 +92,7 @@ impl Previews {
             .route(previews::link_operation(), link)
             .route(previews::sample_operation(), send)
             .into_router()
-            .layer(DefaultBodyLimit::max(SETTINGS_SIZE_MAX))
+            .layer(BodyLimit(SETTINGS_SIZE_MAX).layer())
             .with_state(Arc::new(self))
     }
 
@@ -147,7 +148,8 @@ async fn link(
     let failed = |reason: &str| Problem::from(Mistake::new("url", format!("the list cannot be fetched: {reason}")));
     let _permit = LINKS.acquire().await;
     let fetched = timeout(LINK_TIMEOUT, (fetchers.download)(&link, &LinkValidators::default(), tls)).await;
-    let fetched = fetched.map_err(|_| failed("it takes too long"))?.map_err(|failure| failed(&failure.reason))?;
+    let fetched = fetched.map_err(|_| failed(&format!("it takes more than {} s", LINK_TIMEOUT.as_secs())))?;
+    let fetched = fetched.map_err(|failure| failed(&failure.reason))?;
     let LinkFile { content, pages, .. } = fetched.ok_or_else(|| failed("the answer is empty"))?;
     let (content, sha256) = with_sha256(content).await.map_err(|error| unavailable(error.to_string()))?;
     let path = upload_path("", &file_name(&link.url));

@@ -50,9 +50,12 @@ impl Scan {
         let begun = Instant::now();
         while let Some((path, level)) = waiting.pop_front() {
             if listed == FOLDERS_MAX || scan.len() + waiting.len() > SCANNED_MAX || begun.elapsed() > SCAN_TIME {
-                let reason = "there are too many folders or files to list them all. Lower `ftp.depth`, or add folders \
-                              to `ftp.exclude`";
-                scan.skipped.insert(root.clone(), reason.to_owned());
+                let reason = format!(
+                    "there are too many folders or files to list them all: the limits are {FOLDERS_MAX} folders, \
+                     {SCANNED_MAX} files and {} s. Lower `ftp.depth`, or add folders to `ftp.exclude`",
+                    SCAN_TIME.as_secs()
+                );
+                scan.skipped.insert(root.clone(), reason);
                 break;
             }
             listed += 1;
@@ -114,6 +117,11 @@ impl Scan {
                  upload, which creates it"
             ),
             FtpError::FolderMissing(_) => "the account may not enter this folder".to_owned(),
+            FtpError::TooLarge { size_max, .. } => format!(
+                "no file of this folder is fetched, because its listing is larger than the limit of {} MiB. Move old \
+                 files out of it. Then set `retention.ftp_foreign`, which deletes files that are stored",
+                size_max >> 20
+            ),
             _ => format!("the folder cannot be listed: {error}"),
         };
         self.failure = self.failure.take().or_else(|| is_root.then(|| reason.clone()));
@@ -123,4 +131,19 @@ impl Scan {
 
 fn as_folder(path: &str) -> String {
     format!("{}/", path.trim_end_matches('/'))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_listing_that_is_too_large_names_its_limit_and_the_setting_that_keeps_it_small() {
+        let mut scan = Scan { root: "/".to_owned(), ..Scan::default() };
+        scan.add_failure("/".to_owned(), &FtpError::TooLarge { what: "listing".to_owned(), size_max: 8 << 20 });
+
+        let reason = &scan.skipped["/"];
+        assert!(reason.contains("8 MiB") && reason.contains("`retention.ftp_foreign`"), "{reason}");
+        assert_eq!(scan.failure.as_ref(), Some(reason));
+    }
 }

@@ -90,7 +90,7 @@ async fn fetch(fetcher: &Fetcher, url: &Url, statistics: &mut Statistics) -> Res
             FetchOutcome::Paused(paused) => return Err(paused.to_string()),
         }
     }
-    Err("too many redirects".to_owned())
+    Err(format!("too many redirects: more than {REDIRECTS_MAX}"))
 }
 
 fn read(url: &Url, page: &FetchedPage) -> Rules {

@@ -7,7 +7,7 @@ use axum::{
 };
 use serde::de::DeserializeOwned;
 use symphony_model::api::{FORMAT, FORMAT_HEADER};
-use symphony_protocols::http::Problem;
+use symphony_protocols::http::{BodyLimit, Problem};
 
 use super::{LaterFormat, unknown::Parsed};
 
@@ -22,10 +22,14 @@ impl<T: DeserializeOwned + Send, S: Send + Sync> FromRequest<S> for JsonBody<T> 
 
     async fn from_request(request: Request, state: &S) -> Result<Self, Problem> {
         let format = check(request.headers());
+        let limit = BodyLimit::from_extensions(request.extensions());
         // Read even a refused body. If the connection were closed first, the client could miss the response.
         let body = Json::<Parsed<T>>::from_request(request, state).await;
         format?;
         let Json(body) = body.map_err(|rejection| {
+            if rejection.status() == StatusCode::PAYLOAD_TOO_LARGE {
+                return limit.refusal();
+            }
             let mut detail = without_value(&rejection.body_text());
             detail.truncate(detail.floor_char_boundary(DETAIL_SIZE_MAX));
             Problem::new(rejection.status()).with_detail(detail)

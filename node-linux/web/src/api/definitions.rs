@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use axum::{
     Extension, Json,
-    extract::{DefaultBodyLimit, Path, Query, State},
+    extract::{Path, Query, State},
     handler::Handler as _,
     http::{HeaderMap, StatusCode, header},
     response::{IntoResponse, Response},
@@ -20,7 +20,10 @@ use symphony_model::{
     secret::PLACEHOLDER,
 };
 use symphony_pipeline::{paging::link_to_next, previews::SETTINGS_SIZE_MAX, problem::read_failed};
-use symphony_protocols::{http::Problem, task};
+use symphony_protocols::{
+    http::{BodyLimit, Problem},
+    task,
+};
 use symphony_service::{
     Routes,
     format::request::JsonBody,
@@ -67,7 +70,7 @@ fn routes_for_kind(kind: Kind) -> Routes<WebState> {
     let mut routes = Routes::new()
         .route(list_operation.query::<DefinitionQuery>(), list)
         .route(named(Operation::get::<DefinitionView>(&format!("{path}/{{name}}"), &format!("Get a {word}"))), one)
-        .route(put_operation, put.layer(DefaultBodyLimit::max(SETTINGS_SIZE_MAX)))
+        .route(put_operation, put.layer(BodyLimit(SETTINGS_SIZE_MAX).layer()))
         .route(guarded(change(HttpMethod::Delete, "", format!("Remove a {word}"))), remove)
         .route(change(HttpMethod::Post, "/pause", format!("Pause a {word}")), set_paused::<true>)
         .route(change(HttpMethod::Post, "/resume", format!("Resume a {word}")), set_paused::<false>);

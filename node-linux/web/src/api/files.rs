@@ -7,7 +7,7 @@ mod upload;
 
 use axum::{
     Json,
-    extract::{DefaultBodyLimit, Multipart, Path, Query, State},
+    extract::{Multipart, Path, Query, State},
     handler::Handler as _,
     http::{HeaderMap, StatusCode, header},
     response::{IntoResponse, Response},
@@ -20,7 +20,7 @@ use symphony_model::{
     run::is_report,
 };
 use symphony_pipeline::{faults::WriteKind, paging::link_to_next, problem::read_failed, wording};
-use symphony_protocols::http::Problem;
+use symphony_protocols::http::{BodyLimit, Problem};
 use symphony_service::{
     Routes,
     openapi::{HttpMethod, Operation},
@@ -78,7 +78,7 @@ pub(crate) fn routes() -> Routes<WebState> {
                 .takes_media("multipart/form-data", form)
                 .responds(200, "The file was stored before.")
                 .returns::<FileResponse>(201, "The file is new."),
-            store.layer(DefaultBodyLimit::max(BODY_SIZE_MAX)),
+            store.layer(BodyLimit(BODY_SIZE_MAX).layer()),
         )
 }
 

@@ -14,7 +14,7 @@ use std::{io, sync::atomic::Ordering};
 
 use axum::{
     Json,
-    extract::{DefaultBodyLimit, Request, State},
+    extract::{Request, State},
     handler::Handler as _,
     http::StatusCode,
     response::{IntoResponse as _, Response},
@@ -28,7 +28,10 @@ use symphony_model::{
     records::{Outcome, Token},
 };
 use symphony_pipeline::faults::WriteKind;
-use symphony_protocols::{http::Problem, task};
+use symphony_protocols::{
+    http::{BodyLimit, Problem},
+    task,
+};
 use symphony_service::{
     Routes,
     openapi::{HttpMethod, Operation},
@@ -50,7 +53,7 @@ pub(crate) fn routes() -> Routes<WebState> {
         .takes::<ItemBatch>()
         .optional_header(TERM_HEADER, "Term of the leader. With it, one bad entry keeps all others from being stored.")
         .fails(421, "This node does not lead, or not in that term. The response names the leader that it knows.");
-    Routes::new().route(operation, post.layer(DefaultBodyLimit::max(BODY_SIZE_MAX)))
+    Routes::new().route(operation, post.layer(BodyLimit(BODY_SIZE_MAX).layer()))
 }
 
 async fn post(State(web): State<WebState>, request: Request) -> Result<Response, Response> {

@@ -1,13 +1,8 @@
 //! `POST /v1/check-ins`: managers report to the leader. `DELETE /v1/lost-replicas`: the owner goes on with fewer.
 
-use axum::{
-    Json,
-    extract::{DefaultBodyLimit, State},
-    handler::Handler as _,
-    http::StatusCode,
-};
+use axum::{Json, extract::State, handler::Handler as _, http::StatusCode};
 use symphony_pipeline::faults::replicas::{CHECK_IN_PATH, CheckIn, ReplicaRole};
-use symphony_protocols::http::Problem;
+use symphony_protocols::http::{BodyLimit, Problem};
 use symphony_service::{
     Routes,
     format::request::JsonBody,
@@ -26,7 +21,7 @@ pub(super) fn check_in_routes() -> Routes<WebState> {
     let operation =
         Operation::change::<()>(HttpMethod::Post, CHECK_IN_PATH, "For managers: tell the leader that one runs");
     let operation = operation.takes::<CheckIn>().fails(421, "This node does not lead.");
-    Routes::new().route(operation, check_in.layer(DefaultBodyLimit::max(BODY_SIZE_MAX)))
+    Routes::new().route(operation, check_in.layer(BodyLimit(BODY_SIZE_MAX).layer()))
 }
 
 pub(super) fn routes() -> Routes<WebState> {

@@ -2,18 +2,14 @@
 
 use std::collections::HashMap;
 
-use axum::{
-    Json,
-    extract::{DefaultBodyLimit, State},
-    handler::Handler as _,
-};
+use axum::{Json, extract::State, handler::Handler as _};
 use symphony_model::{
     item::Item,
     records::Token,
     work::{BODY_SIZE_MAX, BaselineCursor, IDS_MAX, KnownSite, SiteRef, WorkAnswer, WorkRequest},
 };
 use symphony_pipeline::faults::replicas::ReplicaRole;
-use symphony_protocols::http::Problem;
+use symphony_protocols::http::{BodyLimit, Problem};
 use symphony_service::{
     Routes,
     format::request::JsonBody,
@@ -36,7 +32,7 @@ pub(crate) fn routes() -> Routes<WebState> {
     Routes::new().route(
         authority::needs_term(Operation::change::<WorkAnswer>(HttpMethod::Post, "/v1/work", summary))
             .takes::<WorkRequest>(),
-        handle.layer(DefaultBodyLimit::max(BODY_SIZE_MAX)),
+        handle.layer(BodyLimit(BODY_SIZE_MAX).layer()),
     )
 }
 

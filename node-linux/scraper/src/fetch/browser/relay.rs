@@ -78,7 +78,8 @@ impl Relay {
             reason: format!("{}: {reason}", origin(url)),
             fails_page: has_failed && is_within(page, url),
         };
-        let fetcher = self.fetcher_for(page, url).ok_or_else(|| failure("the site asks too many hosts", false))?;
+        let too_many = || failure(&format!("the site asks more than {ORIGINS_MAX} hosts"), false);
+        let fetcher = self.fetcher_for(page, url).ok_or_else(too_many)?;
         let _permit = self.permits.acquire().await;
         let mut gate = self.gate.lock().await;
         if let Err(reason) = gate.check(&fetcher, url, &mut Statistics::default()).await {

@@ -206,7 +206,7 @@ impl Crawl<'_> {
 
     fn follow_redirect(&mut self, from: &Target, Redirect { to, permanent, sets_cookie }: Redirect) {
         if from.hops >= HOPS_MAX {
-            return self.give_up(from, "too many redirects");
+            return self.give_up(from, &format!("too many redirects: more than {HOPS_MAX}"));
         }
         let (admission, page_id) = self.frontier.redirect(&self.context.plan, from, to.clone(), sets_cookie);
         self.frontier.record(from.page_id, PageStatus::Moved { to: page_id, permanent });

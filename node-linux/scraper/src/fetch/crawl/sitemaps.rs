@@ -161,6 +161,6 @@ impl Crawl<'_> {
                 FetchOutcome::Paused(paused) => return Err(paused.to_string()),
             }
         }
-        Err("too many redirects".to_owned())
+        Err(format!("too many redirects: more than {HOPS_MAX}"))
     }
 }

@@ -9,10 +9,13 @@ use axum::{
 };
 use sha2::{Digest, Sha256};
 use symphony_model::records::NewFile;
-use symphony_protocols::{http::Problem, task};
+use symphony_protocols::{
+    http::{BodyLimit, Problem},
+    task,
+};
 use symphony_service::format::unknown;
 
-use super::CONTENT_SIZE_MAX;
+use super::{BODY_SIZE_MAX, CONTENT_SIZE_MAX};
 
 /// Longest text in the form, in bytes.
 const TEXT_SIZE_MAX: usize = 4 * 1024;
@@ -102,5 +105,8 @@ fn valid_path(path: String) -> Result<String, Problem> {
 }
 
 fn form_problem(error: &MultipartError) -> Problem {
-    Problem::new(error.status()).with_detail(error.body_text())
+    match error.status() {
+        StatusCode::PAYLOAD_TOO_LARGE => BodyLimit(BODY_SIZE_MAX).refusal(),
+        status => Problem::new(status).with_detail(error.body_text()),
+    }
 }

@@ -77,9 +77,9 @@ fn unpack(content: &[u8]) -> Result<Backup, String> {
         }
         let mut json = Vec::new();
         file.take(bytes_left + 1).read_to_end(&mut json).map_err(|error| damaged(&error))?;
-        bytes_left = bytes_left
-            .checked_sub(json.len() as u64)
-            .ok_or("the backup has too many watches; import its url-list.txt")?;
+        bytes_left = bytes_left.checked_sub(json.len() as u64).ok_or_else(|| {
+            format!("the watches have more than {} MiB; import the backup's url-list.txt", JSON_SIZE_MAX >> 20)
+        })?;
         let value: Value = serde_json::from_slice(&json).map_err(|error| format!("{path} is damaged: {error}"))?;
         let id = folder.rsplit('/').next().unwrap_or_default().to_owned();
         match name {

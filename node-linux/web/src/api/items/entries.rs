@@ -167,7 +167,10 @@ fn check_count(count: usize) -> Result<(), Problem> {
 fn read_readings(readings: &RawValue) -> Result<BTreeMap<String, ItemReading>, Problem> {
     let json = readings.get().as_bytes();
     if Weight::from_json(json).exceeds(Weight::STEP_MAX) {
-        return Err(Problem::unprocessable("readings: this is too large; send one reading for each item at most"));
+        let Weight { bytes, values } = Weight::STEP_MAX;
+        return Err(Problem::unprocessable(format!(
+            "readings: this has more than {bytes} bytes or {values} values; send one reading for each item at most"
+        )));
     }
     parse("readings", json).map_err(|error| Problem::unprocessable(format!("readings: {error:.1000}")))
 }

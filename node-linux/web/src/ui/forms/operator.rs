@@ -24,7 +24,7 @@ use symphony_pipeline::{
     access::{self, session::Session},
     previews::{SampleRequest, SentSample},
 };
-use symphony_protocols::http::Problem;
+use symphony_protocols::http::{BodyLimit, Problem};
 use tokio::{
     sync::{Semaphore, SemaphorePermit},
     time::sleep,
@@ -143,9 +143,13 @@ impl FromRequest<Console> for SubmittedFile {
                 }
             };
             match name {
-                _ if !is_whole || data.0.len() > FORM_FIELDS_MAX => {
-                    let reason = format!("it is incomplete, or larger than {} MiB", CONTENT_SIZE_MAX >> 20);
-                    file = Err(Mistake::new("file", reason).into());
+                _ if data.0.len() > FORM_FIELDS_MAX => {
+                    file = Err(Problem::unprocessable(format!("the form has more than {FORM_FIELDS_MAX} fields")));
+                    break;
+                }
+                _ if !is_whole => {
+                    let reason = format!("it is incomplete, or larger than {}", BodyLimit(size_max));
+                    file = Err(Mistake::new(if name.is_some() { "file" } else { &key }, reason).into());
                     break;
                 }
                 Some(name) => file = Ok((!name.is_empty()).then(|| ChosenFile { name, content: content.into() })),

@@ -131,7 +131,9 @@ impl Jobs {
         if jobs.len() >= PREVIEW_JOBS_MAX {
             let ended = jobs.iter().filter(|(_, job)| job.result.is_some());
             let oldest = ended.min_by_key(|(_, job)| job.began).map(|(id, _)| id.clone());
-            jobs.remove(&oldest.ok_or_else(|| unavailable("too many pages are being read; try again in a minute"))?);
+            let busy =
+                || unavailable(&format!("{PREVIEW_JOBS_MAX} pages are being read already; try again in a minute"));
+            jobs.remove(&oldest.ok_or_else(busy)?);
         }
         jobs.insert(id.clone(), job);
         Ok(id)
