@@ -5,6 +5,7 @@
 //! - `access`: logins, tokens and the gate in front of all routes.
 //! - `preferences`: the values that the Settings page stores.
 //! - `stages`, `storing`: the report on the pipeline. `faults`: the lasting faults of members, servers, certificates and messages.
+//! - `batches`: what follows a failed upload. The stories of `faults` play it too.
 //! - `database`: the wait for the database at the start.
 //! - `wording`: the texts of mails about leaders and files.
 //! - `ftp`: the role `ftp`.
@@ -13,6 +14,7 @@
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
 pub mod access;
+pub mod batches;
 pub mod cached;
 pub mod changes;
 mod database;

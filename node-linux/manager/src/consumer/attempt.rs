@@ -5,8 +5,8 @@
 //! for all of its site. If a request fails because of one message, the messages that do not wait for it are stored all
 //! the same.
 //!
-//! A batch that is refused or fails is split in halves until the bad message is alone. That message becomes a dead letter in
-//! one of three ways:
+//! A batch that is refused or fails is split in halves ([`symphony_pipeline::batches`]), until they are stored or the bad
+//! message is alone. That message becomes a dead letter in one of three ways:
 //!
 //! 1. The leader refuses its content.
 //! 2. It has failed `deliveries_max` times. A failure may be the leader's fault, so it counts only if the leader has stored
@@ -125,21 +125,28 @@ impl UploadAttempt<'_> {
     /// Uploads a batch of items. Returns them if they must wait for another pass or attempt.
     async fn upload_items(&mut self, mut items: Vec<Entry>) -> Option<Part> {
         let uploader = self.uploader;
-        let response = uploader.post(&Request::from_entries(&items), self.deadline, self.shutdown).await;
+        let len_max = uploader.batch_limit().len_max();
+        if items.len() > len_max {
+            self.push_next(items.split_off(len_max));
+        }
 
+        let response = uploader.post(&Request::from_entries(&items), self.deadline, self.shutdown).await;
         match response {
             Response::Stored(receipts) => {
+                uploader.batch_limit().note_success();
                 self.has_stored_items = true;
                 self.outcome = Uploaded::Done;
                 uploader.acknowledge(items, receipts).await;
                 None
             }
-            Response::Refused(reason) | Response::Failed(reason) if items.len() > 1 => {
-                tracing::info!(items = items.len(), reason, "a batch is not stored: trying its halves");
-                // The halves are the next two parts of this pass.
-                let second_half = items.split_off(items.len() / 2);
-                self.unacknowledged.parts.push_front(Part::new(Messages::Items(second_half)));
-                self.unacknowledged.parts.push_front(Part::new(Messages::Items(items)));
+            Response::Refused(reason) if items.len() > 1 => {
+                self.halve(items, &reason);
+                None
+            }
+            Response::Failed(error) if items.len() > 1 => {
+                // Unlike a refusal, a failure may be due to the batch's size.
+                uploader.batch_limit().note_split(items.len());
+                self.halve(items, &error);
                 None
             }
             Response::Refused(reason) => {
@@ -159,6 +166,18 @@ impl UploadAttempt<'_> {
                 Some(Part::failed(Messages::Items(items)))
             }
         }
+    }
+
+    /// Makes the halves of a batch the next two parts of this pass.
+    fn halve(&mut self, mut items: Vec<Entry>, reason: &str) {
+        tracing::info!(items = items.len(), reason, "a batch is not stored: trying its halves");
+        self.push_next(items.split_off(items.len() / 2));
+        self.push_next(items);
+    }
+
+    /// Makes `items` the next part of this pass.
+    fn push_next(&mut self, items: Vec<Entry>) {
+        self.unacknowledged.parts.push_front(Part::new(Messages::Items(items)));
     }
 
     /// Uploads `batch`, which has copies of the first unacknowledged messages. Returns whether they are stored.

@@ -69,7 +69,9 @@ impl QueueConsumer {
                 () = batcher.fill(), if may_overlap && in_flight.len() == 1 => {
                     // A batch that may not overlap stays in the batcher, and the caller takes it next.
                     let ids = Ids::from_batch(&batcher.batch.items);
-                    may_overlap = batcher.batch.end.is_none() && ids.is_disjoint(&latest_ids);
+                    // Where full batches are too slow, a second request would only time out behind the first.
+                    let is_within_limit = batcher.batch.items.len() <= uploader.batch_limit().len_max();
+                    may_overlap = is_within_limit && batcher.batch.end.is_none() && ids.is_disjoint(&latest_ids);
                     if may_overlap {
                         let Batch { items, .. } = std::mem::take(&mut batcher.batch);
                         latest_ids = ids;

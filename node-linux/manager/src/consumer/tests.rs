@@ -363,11 +363,50 @@ async fn no_item_is_given_up_for_a_failure_that_any_other_would_meet() {
     web.set(|script| script.poison = vec![("m00".into(), Mood::Status(503))]);
     web.set(|script| script.fails_for_all = true);
     let running = Running::led_by(&web, &broker, long());
-    eventually(async || web.posts().len() >= 5).await;
-    assert!(web.posts().iter().all(|(_, posted)| *posted == ids(2)), "an item is suspected: {:?}", web.posts());
+    eventually(async || web.posts().len() >= 8).await;
+    assert!(web.posts()[3..].iter().all(|(_, posted)| *posted == ids(1)), "an item is suspected: {:?}", web.posts());
 
     web.set(|script| script.fails_for_all = false);
     eventually(async || broker.acked() == ["m01"]).await;
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn the_queue_drains_in_small_batches_although_the_large_ones_make_the_leader_unhealthy() {
+    let broker = filled(2 * BATCH_LEN);
+    let web = StandIn::start(7, []).await;
+    web.set(|script| script.batch_len_max = 2);
+    web.set(|script| script.fails_for_all = true);
+    let running = Running::led_by(&web, &broker, long());
+    running.finished(2 * BATCH_LEN).await;
+    assert_eq!(sorted(broker.acked()), ids(2 * BATCH_LEN));
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn an_item_that_times_out_is_set_aside_although_it_makes_the_leader_unhealthy() {
+    let broker = filled(1);
+    let web = StandIn::start(7, []).await;
+    web.set(|script| script.poison = vec![("m00".into(), Mood::TimeOut)]);
+    let running = Running::led_by(&web, &broker, Timeouts { upload: 10 * PATIENCE, drain: Duration::ZERO, ..long() });
+    eventually(async || !web.posts().is_empty()).await;
+    broker.put(message("m01"));
+
+    // A message that is not suspected would be repeated until the end of the time for an upload.
+    eventually(async || web.stored() == ["m01"]).await;
+    running.stop().await;
+}
+
+#[tokio::test]
+async fn a_size_that_has_failed_is_not_tried_again_with_the_next_items() {
+    let broker = filled(BATCH_LEN);
+    let web = StandIn::start(7, []).await;
+    web.set(|script| script.batch_len_max = 2);
+    let running = Running::led_by(&web, &broker, long());
+    running.finished(BATCH_LEN).await;
+    let mut posts = web.posts();
+    posts.dedup();
+    assert_eq!(posts.iter().map(|(_, ids)| ids.len()).collect::<Vec<_>>(), [8, 4, 2, 2, 2, 2]);
     running.stop().await;
 }
 
@@ -376,12 +415,13 @@ async fn no_item_is_suspected_while_the_database_does_not_commit() {
     let folder = tempfile::tempdir().unwrap();
     let database = Store::open(&format!("sqlite:{}", folder.path().join("symphony.db").display()), None).await.unwrap();
     database.close().await;
-    let broker = filled(4);
-    let web = StandIn::start(7, vec![Mood::Status(503); 4]).await;
+    let broker = filled(2);
+    let web = StandIn::start(7, vec![Mood::Status(503); 7]).await;
     let running = Running::start_with(&broker, long(), Some(database));
     running.known_leader.offer(web.leader(1)).unwrap();
-    running.finished(4).await;
-    assert_eq!(web.posts(), vec![(7, ids(4)); 5]);
+    running.finished(2).await;
+    // A suspected item would be set aside after three failures, and the other one would overtake it.
+    assert_eq!(web.posts()[3..8], vec![(7, ids(1)); 5]);
     running.stop().await;
 }
 

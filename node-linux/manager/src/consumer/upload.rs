@@ -3,7 +3,7 @@
 use std::{
     collections::{BTreeMap, HashMap},
     sync::{
-        Mutex, PoisonError,
+        Mutex, MutexGuard, PoisonError,
         atomic::{AtomicU64, Ordering},
     },
     time::Duration,
@@ -20,6 +20,7 @@ use symphony_model::{
     records::{Leader, Outcome},
     run::{RunBatch, RunMessage},
 };
+use symphony_pipeline::batches::{AfterFailure, BatchLimit};
 use symphony_protocols::{
     backoff::Backoff,
     http::{ClientError, Dependency},
@@ -33,14 +34,16 @@ use tokio_util::sync::CancellationToken;
 use super::{acknowledge, entry::Entry};
 use crate::{dead_letters::DeadLetters, known_leader::KnownLeader, write_check::WriteCheck};
 
-/// Failures of one request after which its content is suspected, provided that the leader is healthy.
-const REQUEST_FAILURES_MAX: u32 = 3;
 /// Backoff before a request is repeated.
 const RETRY_BACKOFF_MIN: Duration = Duration::from_millis(100);
 const RETRY_BACKOFF_MAX: Duration = Duration::from_secs(3);
 /// Backoff between readiness checks.
 const READINESS_BACKOFF_MIN: Duration = Duration::from_millis(100);
 const READINESS_BACKOFF_MAX: Duration = Duration::from_secs(2);
+/// Time between health checks after a timeout. The leader makes a trial every two seconds.
+const HEALTH_CHECK_INTERVAL: Duration = Duration::from_secs(3);
+/// Longest wait for a healthy leader after a timeout. It outlasts a statement that the database is still running.
+const HEALTH_WAIT_MAX: Duration = Duration::from_secs(20);
 /// Most messages whose failures are counted. Beyond that, the counts begin again.
 const SUSPECTS_MAX: usize = 100_000;
 
@@ -73,6 +76,7 @@ pub(crate) struct Uploader {
     /// The failures that have counted against each message, by its id. The broker's count of deliveries would include
     /// outages.
     suspects: Mutex<HashMap<String, u64>>,
+    batch_limit: Mutex<BatchLimit>,
     pub(super) timeouts: Timeouts,
     /// The latest term whose leader took no messages about runs.
     unsupported_in_term: AtomicU64,
@@ -123,7 +127,7 @@ pub(super) enum Response {
     Unsupported { term: u64 },
     /// The leader refuses the content.
     Refused(String),
-    /// The leader is ready and the database commits, but the request fails.
+    /// The request keeps failing. If it has a single message, the leader was found healthy.
     Failed(String),
     /// No leader has answered before the deadline or the shutdown. This has the outcome for the whole attempt.
     Unanswered(Uploaded),
@@ -148,6 +152,7 @@ impl Uploader {
             leader_health,
             deliveries_max,
             suspects,
+            batch_limit: Mutex::default(),
             timeouts,
             unsupported_in_term: AtomicU64::new(0),
             seconds_seen: watch::Sender::default(),
@@ -185,6 +190,10 @@ impl Uploader {
                 () = sleep(backoff.next_wait()) => {}
             }
         }
+    }
+
+    pub(super) fn batch_limit(&self) -> MutexGuard<'_, BatchLimit> {
+        self.batch_limit.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Warns, once in a term, that its leader takes no messages about runs.
@@ -226,6 +235,7 @@ impl Uploader {
     ) -> Response {
         let mut backoff = Backoff::new(RETRY_BACKOFF_MIN, RETRY_BACKOFF_MAX);
         let mut failures = 0;
+        let mut was_healthy_before = false;
         let mut leaders = self.known_leader.subscribe();
         loop {
             let known = tokio::select! {
@@ -238,12 +248,14 @@ impl Uploader {
             };
             leaders.mark_unchanged();
 
+            let sent_at = Instant::now();
             // A request in flight gets some time after a shutdown, because its items may be about to be stored.
             let response = tokio::select! {
                 response = self.known_leader.ask(&leader, self.send(&leader, request)) => response,
                 () = self.drain_timeout(shutdown) => return Response::Unanswered(Uploaded::Stopped),
             };
 
+            let mut next = AfterFailure::Repeat;
             match response {
                 Ok(receipts) => {
                     self.leader_health.up();
@@ -265,27 +277,40 @@ impl Uploader {
                 }
                 Err(error) => {
                     tracing::warn!(url = leader.url, %error, items = request.items(), "{} not stored yet", request.name());
-                    self.leader_health.down(format!("{}: {error}", leader.url));
                     failures += 1;
+                    next = AfterFailure::decide(request.messages(), failures, sent_at.elapsed());
+                    // A batch may just be too large, which is no fault of the leader.
+                    if next != AfterFailure::Split {
+                        self.leader_health.down(format!("{}: {error}", leader.url));
+                    }
 
-                    // During an outage, the request is repeated whole. Only a healthy leader puts the blame on the content.
-                    if failures >= REQUEST_FAILURES_MAX
-                        && shutdown.run_until_cancelled(self.is_healthy(&leader)).await == Some(true)
-                    {
+                    let has_failed = match next {
+                        AfterFailure::Repeat => false,
+                        AfterFailure::Split => true,
+                        AfterFailure::Suspect => {
+                            shutdown.run_until_cancelled(self.is_healthy(&leader)).await == Some(true)
+                        }
+                        AfterFailure::AwaitHealth => was_healthy_before,
+                    };
+                    if has_failed {
                         return Response::Failed(error.to_string());
                     }
                 }
             }
 
             self.known_leader.request_search();
-            let wait = backoff.next_wait();
+            let awaits_health = next == AfterFailure::AwaitHealth;
+            let wait = if awaits_health { HEALTH_WAIT_MAX } else { backoff.next_wait() };
+            was_healthy_before = false;
             tokio::select! {
                 biased;
                 () = shutdown.cancelled() => return Response::Unanswered(Uploaded::Stopped),
                 _ = leaders.changed() => backoff.reset(),
+                () = Box::pin(self.leader_healthy(&leader)), if awaits_health => was_healthy_before = true,
                 () = sleep(wait) => {}
             }
-            if Instant::now() >= deadline {
+            // The request after a health check decides about its message, so it is sent even after the deadline.
+            if Instant::now() >= deadline && !was_healthy_before {
                 return Response::Unanswered(Uploaded::Nothing);
             }
         }
@@ -327,6 +352,16 @@ impl Uploader {
         self.check.is_ready(leader).await && !self.check.fails_for_all(leader).await && self.check.commits().await
     }
 
+    /// Waits until the leader [is healthy](Self::is_healthy).
+    async fn leader_healthy(&self, leader: &Leader) {
+        loop {
+            sleep(HEALTH_CHECK_INTERVAL).await;
+            if self.is_healthy(leader).await {
+                return;
+            }
+        }
+    }
+
     /// Acknowledges all entries at the same time, so that RabbitMQ receives one acknowledgement for many messages.
     pub(super) async fn acknowledge(&self, entries: Vec<Entry>, results: Vec<Receipt>) {
         if entries.iter().any(|entry| is_in_seconds(entry.content.scraped_at_ms)) {
@@ -363,6 +398,14 @@ impl<'a> Request<'a> {
             Self::Items(_) => "items",
             Self::Run(_) => "run",
             Self::Runs(_) => "runs",
+        }
+    }
+
+    fn messages(&self) -> usize {
+        match self {
+            Self::Items(request) => request.items.len(),
+            Self::Run(_) => 1,
+            Self::Runs(batch) => batch.messages.len(),
         }
     }
 

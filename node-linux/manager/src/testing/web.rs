@@ -38,6 +38,8 @@ pub(crate) enum Mood {
     OtherResults,
     /// 200, with too few results.
     TooFewResults,
+    /// Fails after some seconds. The leader's trial fails behind it, and passes a moment later.
+    TimeOut,
     Hang,
     HangUp,
 }
@@ -57,6 +59,8 @@ pub(crate) struct Script {
     pub(crate) is_ready: bool,
     /// Whether it reports that any message would fail.
     pub(crate) fails_for_all: bool,
+    /// A POST with more items fails, as on a slow database.
+    pub(crate) batch_len_max: usize,
     /// Number of readiness checks.
     pub(crate) looks: usize,
     /// Message ids, sites of runs and paths of files, each with a mood. A POST that has one of them ignores `moods`.
@@ -81,6 +85,7 @@ impl StandIn {
             term,
             is_ready: true,
             fails_for_all: false,
+            batch_len_max: usize::MAX,
             looks: 0,
             poison: Vec::new(),
             posts: Vec::new(),
@@ -159,6 +164,7 @@ async fn items(
         let poison = script.poison.iter().find(|(id, _)| ids.contains(id)).map(|(_, mood)| mood.clone());
         let mood = match poison {
             Some(mood) => mood,
+            None if ids.len() > script.batch_len_max => Mood::Status(503),
             None => script.moods.pop_front().unwrap_or(script.otherwise.clone()),
         };
         (mood, script.term)
@@ -182,6 +188,16 @@ async fn items(
             Outcome::Stored
         }
         Mood::Garbage => return "{\"term\":".into_response(),
+        Mood::TimeOut => {
+            sleep(Duration::from_secs(5)).await;
+            script.lock().unwrap().fails_for_all = true;
+            let script = Arc::clone(&script);
+            tokio::spawn(async move {
+                sleep(Duration::from_secs(1)).await;
+                script.lock().unwrap().fails_for_all = false;
+            });
+            return Problem::new(StatusCode::SERVICE_UNAVAILABLE).into_response();
+        }
         Mood::Hang => {
             sleep(Duration::from_secs(3600)).await;
             Outcome::Stored

@@ -1,14 +1,19 @@
 //! Seeded stories of outages, in virtual time. The oracle compares the owner's inbox, the front page and the answer
-//! "ready" with what was stored.
+//! "ready" with what was stored. And while single records can be stored, the queue must drain, however slowly.
 //!
 //! `cluster` plays the parts, around the cycles and the decisions of this crate.
 
 mod cluster;
 
+use std::time::Duration;
+
 use self::cluster::{Cluster, Failure, Mail, Part};
 
 /// Longer than any wait for a notice or for its end.
 const PHASE_S: u64 = 20 * 60;
+
+/// Times that a database needs for each record. With all but the first, a full batch exceeds the statement timeout.
+const ROW_TIMES_MS: [u64; 4] = [0, 200, 1000, 4000];
 
 /// The parts whose failure loses nothing.
 const PARTS: [Part; 10] = [
@@ -182,6 +187,20 @@ fn check_claims(cluster: &Cluster, story: &str) {
     }
 }
 
+/// Checks that the queue drains if single records can be stored.
+fn check_draining(cluster: &mut Cluster, story: &str) {
+    const START_S: u64 = 5 * 60;
+    if !cluster.stores_steadily() {
+        return;
+    }
+    let deadline_s = START_S + cluster.time_to_drain().as_secs();
+    let has_drained = (0..deadline_s).step_by(5).any(|_| {
+        cluster.run(5);
+        cluster.waiting_records() <= 1
+    });
+    assert!(has_drained, "{story}: {} records still wait after {deadline_s} s", cluster.waiting_records());
+}
+
 #[test]
 fn with_any_two_faults_the_cluster_is_ready_only_while_it_stores_and_the_owner_is_told() {
     let parts = [&PARTS[..], &[Part::Content]].concat();
@@ -192,10 +211,13 @@ fn with_any_two_faults_the_cluster_is_ready_only_while_it_stores_and_the_owner_i
         let mut dice = Dice(seed);
         let pair = pairs[seed as usize % pairs.len()];
         // A rare record leaves the leader long without a write.
-        let mut cluster = Cluster::new(dice.pick(&[1, 2]), dice.pick(&[5, 60, 600]));
+        let record_every_s = dice.pick(&[5, 60, 600]);
+        let mut cluster = Cluster::new(dice.pick(&[1, 2]), record_every_s);
+        let row_time = Duration::from_millis(dice.pick(&ROW_TIMES_MS));
+        cluster.set_row_time(row_time);
         cluster.run(PHASE_S);
         let failures = [dice.failure(), dice.failure()];
-        let story = format!("seed {seed}: {pair:?} are {failures:?}");
+        let story = format!("seed {seed}: {pair:?} are {failures:?}, and a record takes {row_time:?}");
 
         cluster.fail(pair[0], failures[0]);
         cluster.run(dice.pick(&[0, 10, PHASE_S]));
@@ -207,6 +229,7 @@ fn with_any_two_faults_the_cluster_is_ready_only_while_it_stores_and_the_owner_i
         }
 
         cluster.repair(pair[0]);
+        check_draining(&mut cluster, &story);
         cluster.run(PHASE_S);
         check_claims(&cluster, &story);
         if pair[1] == Part::Content {
@@ -215,6 +238,7 @@ fn with_any_two_faults_the_cluster_is_ready_only_while_it_stores_and_the_owner_i
         }
 
         cluster.repair(pair[1]);
+        check_draining(&mut cluster, &story);
         cluster.run(PHASE_S);
         check_claims(&cluster, &story);
         assert!(cluster.is_ready() && cluster.front_page().is_empty(), "{story}: {:?}", cluster.front_page());

@@ -11,6 +11,7 @@ use tokio::time::Instant;
 
 use self::{io::Seen, records::Records};
 use crate::{
+    batches::BatchLimit,
     faults::{
         Fault, FaultLog, Findings, KnownReceivers, LeaderHistory, MailClaims, MailedFault, Observation, Reporter,
         SharedLog, StoredDestinations, WebWatch, WriteHealth,
@@ -98,6 +99,7 @@ struct Manager {
     reporter: Option<Reporter>,
     has_opened_database: bool,
     store_check: StoreCheck,
+    batch_limit: BatchLimit,
     receivers: KnownReceivers,
 }
 
@@ -253,8 +255,9 @@ impl Cluster {
                 let reporter = Some(Reporter::new(log.clone(), name, None, self.state_file.unsaved.clone()));
                 let receivers = self.state_file.receivers.clone();
                 let store_check = StoreCheck::default();
+                let batch_limit = BatchLimit::default();
                 self.managers[index] =
-                    Some(Manager { log, reporter, has_opened_database: false, store_check, receivers });
+                    Some(Manager { log, reporter, has_opened_database: false, store_check, batch_limit, receivers });
             }
             if self.is_up(Part::Manager(index)) && self.is_up(Part::Database) {
                 self.manager(index).has_opened_database = true;
