@@ -134,6 +134,11 @@ impl Store {
         self.database.try_lock(name).await
     }
 
+    /// See [`Database::is_locked`].
+    pub async fn is_locked(&self, name: &'static str) -> Result<bool, DatabaseError> {
+        self.database.is_locked(name).await
+    }
+
     /// Returns the milliseconds since the Unix epoch, by the database's clock.
     pub async fn now_ms(&self) -> Result<i64, DatabaseError> {
         let now = self.read("SELECT CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000 AS BIGINT)", &[]).await?;

@@ -2,7 +2,7 @@
 //!
 //! A message takes this way:
 //!
-//! 1. [`standby`] waits until no other manager consumes the queue.
+//! 1. [`standby`] waits until the queue has no other consumer. [`claim`] tells whether such a consumer is a manager.
 //! 2. [`batch`] reads all messages that arrived during the previous upload, and [`entry`] parses each. So a single item is
 //!    uploaded at once, and batches grow with the load. A message about a run ends a batch, and is uploaded after it.
 //! 3. [`attempt`] uploads the batch, and finds the bad message if that fails. [`upload`] sends each of its requests, and
@@ -20,6 +20,7 @@
 mod acknowledge;
 mod attempt;
 mod batch;
+mod claim;
 mod entry;
 mod overlap;
 mod standby;
@@ -38,11 +39,14 @@ use symphony_protocols::{
 use tokio::{sync::watch, time::sleep};
 use tokio_util::sync::CancellationToken;
 
-pub(super) use self::upload::{Timeouts, Uploader};
 use self::{
     batch::{Batch, BatchEnd, Batcher},
     unacknowledged::Unacknowledged,
     upload::Uploaded,
+};
+pub(super) use self::{
+    claim::{Holder, HolderCheck},
+    upload::{Timeouts, Uploader},
 };
 use super::{backlog::Backlog, dead_letters::DeadLetters};
 
@@ -124,7 +128,7 @@ impl QueueConsumer {
             biased;
             () = ended.cancelled() => self.backoff.reset(),
             () = self.upload_from(&mut batcher, &mut unacknowledged, shutdown) => {}
-            never = standby::claim(&check), if is_shared => match never {},
+            never = claim::hold(check.database.as_ref()), if is_shared => match never {},
             () = standby::cut_off(&check, &backlog), if is_shared => {
                 tracing::warn!("no leader is ready for this manager: leaving the queue to others");
             }

@@ -11,7 +11,11 @@ use symphony_adapters::{
     broker::{Broker, Message},
     item::Item,
 };
-use symphony_model::{change::ChangeFeed, run::RunMessage};
+use symphony_model::{
+    change::ChangeFeed,
+    pipeline::{PipelineReport, StageName},
+    run::RunMessage,
+};
 use symphony_test_support::{free_port, until};
 use symphony_tests::{
     cluster::{Cluster, programs},
@@ -59,6 +63,9 @@ async fn stalled(broker: &str, database: &str) {
     // Longer than the minute after which consumers without a claim count as dead.
     tokio::time::sleep(std::time::Duration::from_secs(70)).await;
     assert!(!managers[1 - active].process.log().contains("this manager consumes"));
+    let url = format!("{}/v1/pipeline", managers[1 - active].url);
+    let report: PipelineReport = until("the standby's report", || world.visitor.try_json(&url)).await;
+    assert!(report.failures().all(|(name, _)| name != StageName::Queue), "{report:?}");
     sqlx::raw_sql("DROP TRIGGER outage ON items").execute(&mut database).await.unwrap();
     world.compare().await;
 }

@@ -9,6 +9,12 @@ use super::{Database, DatabaseError, session::Session};
 const TRY_LOCK: &str = "SELECT 1::bigint FROM set_config('idle_session_timeout', '15min', false) \
                         WHERE pg_try_advisory_lock(hashtextextended($1, 0))";
 
+/// Returns a row if a session has locked the name `$1`. `pg_locks` shows the two halves of the lock's number.
+const IS_LOCKED: &str = "SELECT 1::bigint FROM pg_locks \
+                         WHERE locktype = 'advisory' AND granted AND objsubid = 1 \
+                         AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) \
+                         AND ((classid::bigint << 32) | objid::bigint) = hashtextextended($1, 0)";
+
 /// A lock on a name. It ends when it is dropped, when the process ends or when the connection is lost.
 #[must_use = "the lock ends when it is dropped"]
 pub struct Lock {
@@ -36,5 +42,13 @@ impl Database {
         let is_taken =
             self.connector().is_sqlite() || session.query(sqlx::query(TRY_LOCK).bind(name)).await?.has_rows();
         Ok(is_taken.then_some(Lock { session }))
+    }
+
+    /// Returns whether a name is locked. Unlike [`Self::try_lock`], this never looks like a lock to another process.
+    pub async fn is_locked(&self, name: &'static str) -> Result<bool, DatabaseError> {
+        if self.connector().is_sqlite() {
+            return Ok(false);
+        }
+        Ok(self.session().await?.query(sqlx::query(IS_LOCKED).bind(name)).await?.has_rows())
     }
 }

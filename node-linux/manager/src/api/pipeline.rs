@@ -21,13 +21,21 @@ use symphony_store::Store;
 use tokio::sync::watch;
 use url::Url;
 
-use crate::{backlog::Backlog, dead_letters::LetterStore, known_leader::KnownLeader};
+use crate::{
+    backlog::Backlog,
+    consumer::{Holder, HolderCheck},
+    dead_letters::LetterStore,
+    known_leader::KnownLeader,
+};
 
 const SCRAPER_ADVICE: &str = "Start the scraper, or correct its URL in `manager.scrapers`.";
 const QUEUE_ADVICE: &str = "Check that the broker runs and has disk space, and check `broker.url`. The scraper keeps \
                             new items until the queue is back.";
 const LOST_ADVICE: &str = "The manager has the scraper publish them again. Find out whether the queue was deleted or \
                            purged, has a policy that drops messages, or has another consumer.";
+const FOREIGN_ADVICE: &str = "End the other program's subscription: `rabbitmqctl list_consumers` shows it. The messages \
+                              that it has acknowledged are lost. RabbitMQ also counts the consumers of a crashed node, \
+                              so bring such a node back, or remove it.";
 const FILES_ADVICE: &str = "Check that the FTP server runs, and check address and password in `[ftp]`. The scraper \
                             keeps new files until the server is back.";
 const MAILS_ADVICE: &str = "Check the mail server and `mail.url`. Mails are retried for about two days.";
@@ -43,6 +51,7 @@ pub(crate) struct PipelineSources {
     pub(crate) lost: watch::Receiver<usize>,
     /// Why the messages of publishers do not reach the queue.
     pub(crate) queue_flaw: watch::Receiver<Option<Flaw>>,
+    pub(crate) holder_check: HolderCheck,
     /// Changes with each message whose time seems to count seconds.
     pub(crate) seconds_seen: watch::Receiver<()>,
     pub(crate) database: Store,
@@ -108,18 +117,31 @@ impl PipelineSources {
         if let Some(flaw) = self.broker.server().and_then(QueueServer::diagnosis) {
             return stage.failed(flaw.reason, &flaw.remedy);
         }
-        let stage = match within(SOURCE_TIMEOUT, self.letters.depth()).await {
+        let (depth, holder) = tokio::join!(
+            within(SOURCE_TIMEOUT, self.letters.depth()),
+            self.holder_check.holder(self.broker.server(), &self.database),
+        );
+        let stage = match depth {
             Ok((ready, dead)) => Stage { backlog: Some(ready), dead, ..stage },
             Err(reason) => return stage.failed(reason, QUEUE_ADVICE),
         };
         if let Some(flaw) = &*self.queue_flaw.borrow() {
             return stage.failed(&flaw.reason, &flaw.remedy);
         }
-        match (self.health.error_of("broker"), *self.lost.borrow()) {
-            // A broker that is short of disk or memory still tells the length of its queue.
-            (Some(reason), _) => stage.failed(reason, QUEUE_ADVICE),
-            (None, 0) => stage,
-            (None, lost) => {
+        // A broker that is short of disk or memory still tells the length of its queue.
+        if let Some(reason) = self.health.error_of("broker") {
+            return stage.failed(reason, QUEUE_ADVICE);
+        }
+        match (holder, *self.lost.borrow()) {
+            (Holder::Foreign, _) => stage.failed(
+                "a consumer that is no manager holds the queue, so its messages are not stored",
+                FOREIGN_ADVICE,
+            ),
+            (Holder::Unknown, _) => {
+                stage.unknown("it is not known yet whether a manager consumes the queue", "Ask again in 20 seconds.")
+            }
+            (Holder::ManagerOrNobody, 0) => stage,
+            (Holder::ManagerOrNobody, lost) => {
                 stage.failed(format!("the database lacks {lost} items that the queue had confirmed"), LOST_ADVICE)
             }
         }

@@ -4,10 +4,10 @@
 //! in the database keeps two from finding the queue vacant at once. This needs no permission in RabbitMQ beyond reading.
 //!
 //! RabbitMQ goes on counting the consumers of a crashed node. So consumers are taken for dead if they take no waiting
-//! message for a minute, and no manager claims to be one of them. RabbitMQ 4.3 keeps their messages for another minute,
+//! message for a minute, and no manager [claims](claim) to be one of them. RabbitMQ 4.3 keeps their messages for another minute,
 //! which is added to the wait. Otherwise newer messages would overtake the kept ones.
 
-use std::{convert::Infallible, mem::discriminant, time::Duration};
+use std::{mem::discriminant, time::Duration};
 
 use symphony_protocols::{
     backoff::Backoff,
@@ -18,7 +18,7 @@ use symphony_protocols::{
 };
 use tokio::time::{Instant, sleep, timeout};
 
-use super::Uploader;
+use super::{Uploader, claim};
 use crate::{backlog::Backlog, write_check::WriteCheck};
 
 /// Name of the lock that a manager holds from its last poll of the queue until its subscription.
@@ -27,10 +27,6 @@ const LOCK: &str = "queue consumer";
 /// for this manager only. The wait outlasts a database that is merely slow, because two managers that go on without the lock
 /// can disturb the order.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(30);
-/// Name of the lock that the consuming manager holds.
-const CLAIM: &str = "queue claim";
-/// Time between attempts to take [`CLAIM`]. They go on after a success, because a lock ends with its connection.
-const CLAIM_INTERVAL: Duration = Duration::from_secs(15);
 /// Time between checks of the claim while the consumers take no waiting message.
 const STALL_INTERVAL: Duration = Duration::from_secs(30);
 /// Number of such checks without a claim after which the consumers count as dead. By then, RabbitMQ has noticed a lost
@@ -80,23 +76,6 @@ pub(super) async fn cut_off(check: &WriteCheck, backlog: &Backlog) {
         if timeout(CUT_OFF_TIME, ready).await.is_err() && backlog.get() > 0 {
             return;
         }
-    }
-}
-
-/// Holds [`CLAIM`] until dropped, which shows the standby managers that the queue's consumer is alive.
-///
-/// A frozen predecessor may keep the lock for a while. The standby managers then see a claim all the same. If the
-/// consumers are dead, those managers only take the queue over later.
-pub(super) async fn claim(check: &WriteCheck) -> Infallible {
-    // This variable only keeps the lock.
-    let mut _claim = None;
-    loop {
-        if let Some(database) = &check.database
-            && let Ok(Ok(Some(lock))) = timeout(LOCK_TIMEOUT, Box::pin(database.try_lock(CLAIM))).await
-        {
-            _claim = Some(lock);
-        }
-        sleep(CLAIM_INTERVAL).await;
     }
 }
 
@@ -189,11 +168,11 @@ impl QueuePoller<'_> {
         Ok(is_free)
     }
 
-    /// Returns whether a manager holds [`CLAIM`]. An error or a timeout counts as a claim. Without a database, there
+    /// Returns whether a manager holds the claim. An error or a timeout counts as a claim. Without a database, there
     /// are no claims, so the stall alone decides.
     async fn is_claimed(&self) -> bool {
         let Some(database) = &self.check.database else { return false };
-        !matches!(timeout(LOCK_TIMEOUT, Box::pin(database.try_lock(CLAIM))).await, Ok(Ok(Some(_))))
+        claim::is_held(database).await.unwrap_or(true)
     }
 }
 

@@ -28,8 +28,10 @@ impl Findings {
         seen.faults.extend(stages.iter().filter_map(|stage| Fault::from_stage(stage, now_ms)));
         seen.faults.retain(|fault| !unwatched.contains(&fault.subject));
 
-        if stages.iter().any(|stage| stage.name == StageName::Database && stage.state == StageState::Unknown) {
-            seen.unknown.push(Subject::Database);
+        for (name, subject) in [(StageName::Database, Subject::Database), (StageName::Queue, Subject::Queue)] {
+            if stages.iter().any(|stage| stage.name == name && stage.state == StageState::Unknown) {
+                seen.unknown.push(subject);
+            }
         }
         if seen.has(Subject::Database) {
             // A leader needs the database, and so does the search for wrong times.
