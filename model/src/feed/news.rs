@@ -5,7 +5,7 @@ mod tests;
 
 use std::collections::{BTreeSet, HashMap};
 
-use super::{LastList, ListReport, ListState, PriceList, RowProblem};
+use super::{LastList, ListReport, ListState, PriceList, RowProblem, link::is_path_of_link};
 use crate::text::fnv;
 
 /// Why a list is worth a notice.
@@ -154,7 +154,7 @@ fn is_set_aside_alike(list: &PriceList, preceding: &PriceList) -> bool {
         return false;
     }
     // A link may give another error page each time. The reason of an outdated list is always its age.
-    if list.is_from_link() || list.state == ListState::Outdated {
+    if is_path_of_link(&list.path) || list.state == ListState::Outdated {
         return true;
     }
     let newly_lacks_items = list.state == ListState::Held && list.lacks_most_items() && !preceding.lacks_most_items();

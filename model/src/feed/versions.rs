@@ -157,7 +157,7 @@ impl PriceList {
         until_ms.map_or(now_ms, |until_ms| now_ms.min(until_ms - 1))
     }
 
-    /// Returns whether the list was fetched from the `url` of its feed.
+    /// Returns whether the list was fetched from the `url` of its feed, or uploaded for that feed.
     pub fn is_from_link(&self) -> bool {
         feed_of_path(&self.path).is_some()
     }

@@ -127,6 +127,12 @@ fn the_error_pages_of_a_link_have_one_notice() {
 }
 
 #[test]
+fn an_upload_has_a_notice_for_each_new_cause() {
+    let reasons = ["it is a web page", "it is empty", "it is empty"];
+    assert_eq!(notices(reasons.map(|it| PriceList { path: "upload:a/b".into(), ..refused(it) })), [true, true, false]);
+}
+
+#[test]
 fn in_a_feed_of_changes_each_refused_file_has_a_notice() {
     let file = |path: &str| PriceList {
         settings: FeedSettings { changes_only: true, ..FeedSettings::default() },
