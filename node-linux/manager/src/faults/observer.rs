@@ -132,7 +132,11 @@ impl Observer {
             // A scraper has an FTP server, even if this manager has none.
             unwatched.retain(|subject| *subject != Subject::Files);
         }
-        Findings { stages, cluster, letters, certificates, others }.judge(&unwatched, now_ms())
+        let mut observation = Findings { stages, cluster, letters, certificates, others }.judge(&unwatched, now_ms());
+        if recent.seconds.has_failed() {
+            observation.unknown.push(Subject::Publisher);
+        }
+        observation
     }
 
     /// Returns the response of the leader, or of the first other node that answers.
