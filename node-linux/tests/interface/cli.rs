@@ -252,6 +252,25 @@ fn variables_of_others_are_left_alone() {
 }
 
 #[test]
+fn a_check_gives_the_monitor_a_sign_of_life_only_on_request() {
+    let monitor = TcpListener::bind("127.0.0.1:0").unwrap();
+    let place = Place::with_file(&format!("[monitor]\nurl = \"http://{}/ping\"\n", monitor.local_addr().unwrap()));
+
+    monitor.set_nonblocking(true).unwrap();
+    place.success(&["config", "check", "--connect"]);
+    assert!(monitor.accept().is_err(), "the monitor has got a request");
+
+    monitor.set_nonblocking(false).unwrap();
+    let answer = thread::spawn(move || {
+        let (mut client, _) = monitor.accept().unwrap();
+        BufReader::new(&client).lines().find(|line| line.as_ref().unwrap().is_empty());
+        client.write_all(b"HTTP/1.1 204 No Content\r\n\r\n").unwrap();
+    });
+    assert!(place.success(&["config", "check", "--connect", "--ping-monitor"]).contains("[monitor]"));
+    answer.join().unwrap();
+}
+
+#[test]
 fn a_flag_beats_a_variable_which_beats_the_file_which_beats_the_default() {
     let id = |place: &Place, arguments: &[&str]| place.effective("node", "id", arguments).as_integer().unwrap();
     assert_eq!(id(&Place::new(), &[]), 1);

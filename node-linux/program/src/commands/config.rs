@@ -22,6 +22,9 @@ pub(crate) enum ConfigCommand {
         /// Also try the role's servers, or else all configured ones; exit code 1 with what to change
         #[arg(long)]
         connect: bool,
+        /// Also request `monitor.url`; the monitor takes that as a sign of life
+        #[arg(long, requires = "connect")]
+        ping_monitor: bool,
     },
     /// Print the effective configuration, without its secrets
     Show(InspectOptions),
@@ -82,9 +85,9 @@ pub(crate) fn run(command: &ConfigCommand, sources: &Sources) -> ExitCode {
             Ok(text) => output::print(&without_accounts(&text)),
             Err(error) => output::fail(error),
         },
-        ConfigCommand::Check { inspect, connect: true } => {
+        ConfigCommand::Check { inspect, connect: true, ping_monitor } => {
             output::print(&summary(&loaded));
-            connect::run(&loaded, inspect.role)
+            connect::run(&loaded, inspect.role, *ping_monitor)
         }
         ConfigCommand::Check { .. } | ConfigCommand::Example => output::print(&summary(&loaded)),
     }

@@ -26,21 +26,22 @@ enum Server {
     Monitor,
 }
 
-/// The servers that the pipeline needs.
-const OF_PIPELINE: [Server; 4] = [Server::Broker, Server::Database, Server::Ftp, Server::Mail];
+const SERVERS: [Server; 5] = [Server::Broker, Server::Database, Server::Ftp, Server::Mail, Server::Monitor];
 
 /// Tries the servers of `role`, or else all that have settings. Fails if one has a fault.
-pub(in crate::commands) fn run(loaded: &Loaded, role: Option<Role>) -> ExitCode {
-    try_servers(loaded, role, OF_PIPELINE.into_iter().chain([Server::Monitor]))
-}
-
-/// Works like [`run`] for a cluster that is down. The monitor is left out, because it would take the request for a sign of life.
-pub(in crate::commands) fn run_without_monitor(loaded: &Loaded) -> ExitCode {
-    try_servers(loaded, None, OF_PIPELINE)
-}
-
-fn try_servers(loaded: &Loaded, role: Option<Role>, servers: impl IntoIterator<Item = Server>) -> ExitCode {
-    let servers: Vec<_> = servers.into_iter().filter(|server| server.is_used(loaded, role)).collect();
+///
+/// The monitor gets a request only with `ping_monitor`. It takes that as a sign of life, which would hide a dead cluster.
+pub(in crate::commands) fn run(loaded: &Loaded, role: Option<Role>, ping_monitor: bool) -> ExitCode {
+    let is_tried = |server: &Server| match server {
+        Server::Monitor => ping_monitor,
+        _ => server.is_used(loaded, role),
+    };
+    let servers: Vec<_> = SERVERS.into_iter().filter(is_tried).collect();
+    if !ping_monitor && Server::Monitor.is_used(loaded, role) {
+        let _ = output::print(
+            "\nthe monitor is not tried; `config check --connect --ping-monitor` sends it a sign of life\n",
+        );
+    }
     if servers.is_empty() {
         return output::print(match role {
             Some(_) => "\nthis role connects to no server\n",
@@ -111,7 +112,7 @@ impl Server {
                 },
                 Self::Monitor => match &config.monitor.url {
                     Some(url) => vec![check_monitor(url.expose(), tls).await],
-                    None => Vec::new(),
+                    None => vec![Finding::fault("no monitor is configured", "Set `monitor.url`.")],
                 },
             }
         };

@@ -44,7 +44,7 @@ pub(super) fn show(report: &PipelineReport) -> ExitCode {
 /// if the database refuses it.
 pub(super) fn show_servers(error: &HealthError, loaded: &Loaded) -> ExitCode {
     let _ = output::print(&format!("{error}\n\nTrying the servers instead.\n"));
-    let _ = connect::run_without_monitor(loaded);
+    let _ = connect::run(loaded, None, false);
     let _ =
         output::print("\nnot ready: no manager reports. Correct any fault above, or else read the manager's log.\n");
     ExitCode::FAILURE
