@@ -19,6 +19,8 @@ pub const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Most bytes of a response that are read.
 const RESPONSE_SIZE_MAX: usize = 16 << 10;
+/// The same for a monitor. The form of a login page can follow long styles and scripts.
+const MONITOR_RESPONSE_SIZE_MAX: usize = 1 << 20;
 
 /// The errors of Slack's API that are worth a retry.
 const SLACK_OUTAGES: [&str; 6] =
@@ -78,11 +80,15 @@ impl Receiver<'_> {
     }
 
     pub(crate) async fn read(self, mut response: Response) -> Result<Value, WebhookError> {
+        let size_max = match self.kind {
+            ReceiverKind::Monitor => MONITOR_RESPONSE_SIZE_MAX,
+            ReceiverKind::Webhook | ReceiverKind::Service(_) => RESPONSE_SIZE_MAX,
+        };
         let mut body = Vec::new();
         // The timeout is ignored, because the status has arrived already. Otherwise a body that never ends would count as
         // a failure, and the retry would send the message twice.
         let _ = timeout(TIMEOUT / 5, async {
-            while let Some(chunk) = response.chunk().await.ok().flatten().filter(|_| body.len() < RESPONSE_SIZE_MAX) {
+            while let Some(chunk) = response.chunk().await.ok().flatten().filter(|_| body.len() < size_max) {
                 body.extend(chunk);
             }
         })
@@ -109,7 +115,11 @@ impl Receiver<'_> {
             (ReceiverKind::Webhook, _) => Ok(json),
             // Slack's API refuses with the status 200.
             _ if json.get("ok") == Some(&Value::Bool(false)) => refused(response),
-            _ if is_web_page(body) => refused("with a web page, such as the login of a proxy".into()),
+            (ReceiverKind::Service(_), _) if is_web_page(body) => {
+                refused("with a web page, such as the login of a proxy".into())
+            }
+            // The owner's own monitor may confirm with a page. A redirect to a login is refused above, by its status.
+            (ReceiverKind::Monitor, _) if has_form(body) => refused("with a form, such as the login of a proxy".into()),
             (ReceiverKind::Monitor, _) if body.trim() == UNKNOWN_CHECK => {
                 refused(format!("{UNKNOWN_CHECK:?}, as it knows no such check"))
             }
@@ -145,7 +155,18 @@ impl Receiver<'_> {
 }
 
 fn is_web_page(body: &str) -> bool {
-    // A byte order mark, a comment or a declaration of XML may come first.
-    let body = body.trim_start_matches('\u{feff}').trim_start().to_ascii_lowercase();
-    body.starts_with('<') && (body.contains("<!doctype html") || body.contains("<html"))
+    // A comment or a declaration of XML may come first.
+    markup(body).is_some_and(|markup| markup.contains("<!doctype html") || markup.contains("<html"))
+}
+
+fn has_form(body: &str) -> bool {
+    // `<format>` is another tag.
+    let ends_name = |rest: &str| rest.starts_with(|next: char| next == '>' || next.is_ascii_whitespace());
+    markup(body).is_some_and(|markup| markup.split("<form").skip(1).any(ends_name))
+}
+
+/// Returns a body in lower case, if it begins with a tag.
+fn markup(body: &str) -> Option<String> {
+    let body = body.trim_start_matches('\u{feff}').trim_start();
+    body.starts_with('<').then(|| body.to_ascii_lowercase())
 }

@@ -90,7 +90,21 @@ fn a_monitor_has_recorded_a_request_unless_its_answer_says_otherwise() {
     let has_recorded = |body| monitor.judge(StatusCode::OK, &HeaderMap::new(), body).is_ok();
     // A check that limits the rate has recorded the request of another manager.
     assert_eq!(["", "OK", r#"{"ok":true}"#, "OK (rate limited)"].map(has_recorded), [true; 4]);
-    assert_eq!(["OK (not found)\n", r#"{"ok":false}"#, "\u{feff}<!-- Log in --><html>"].map(has_recorded), [false; 3]);
+    assert_eq!(["OK (not found)\n", r#"{"ok":false}"#].map(has_recorded), [false; 2]);
+}
+
+#[test]
+fn a_page_of_a_monitor_is_a_fault_only_if_it_is_a_login() {
+    let monitor = Receiver { kind: ReceiverKind::Monitor, secrets: &[] };
+    for (status, body, has_recorded) in [
+        (StatusCode::OK, "<html><body>Recorded</body></html>", true),
+        (StatusCode::OK, "<reply><format>1</format></reply>", true),
+        (StatusCode::OK, "\u{feff}<!-- Log in --><html><FORM\nmethod=post>", false),
+        (StatusCode::OK, "<form><input type=password></form>", false),
+        (StatusCode::FOUND, "<html><a href=/login>Found</a></html>", false),
+    ] {
+        assert_eq!(monitor.judge(status, &HeaderMap::new(), body).is_ok(), has_recorded, "{body}");
+    }
 }
 
 #[test]
