@@ -5,7 +5,10 @@ mod store;
 
 use symphony_protocols::broker::{BrokerError, Delivery};
 
-pub(super) use self::{collector::Collector, store::LetterStore};
+pub(super) use self::{
+    collector::Collector,
+    store::{LetterStore, LettersVersion},
+};
 
 /// Makes dead letters. Cheap to clone.
 #[derive(Clone, Default)]

@@ -4,7 +4,13 @@
 //! deliveries. So the letters of a queue on a server are in the database, and the collector moves them there. A
 //! queue that belongs to this process keeps its letters itself.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
+    time::Duration,
+};
 
 use symphony_model::api::{DeadLetterInfo, DeadList};
 use symphony_protocols::broker::{Broker, BrokerError, DeadLetter, Delivery, Depth, Message, server::QueueServer};
@@ -41,6 +47,17 @@ pub(crate) struct LetterStore {
     database: Store,
     /// Asks the collector for a cycle. The collector drops the `oneshot::Sender` of a request when that cycle is over.
     requests: mpsc::Sender<oneshot::Sender<()>>,
+    /// Counts the removals of letters from a queue of this process, whose letters have no numbers.
+    removals: Arc<AtomicU64>,
+}
+
+/// A value that changes whenever the letters do, even if one takes the place of another.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct LettersVersion {
+    total: u64,
+    /// The highest number of a letter in the database.
+    latest: i64,
+    removals: u64,
 }
 
 /// Why dead letters cannot be read or changed now.
@@ -58,7 +75,7 @@ impl LetterStore {
     /// Returns the store, and the receiver of its requests to the collector.
     pub(crate) fn new(broker: Arc<dyn Broker>, database: Store) -> (Self, mpsc::Receiver<oneshot::Sender<()>>) {
         let (sender, requests) = mpsc::channel(REQUESTS_MAX);
-        (Self { broker, database, requests: sender }, requests)
+        (Self { broker, database, requests: sender, removals: Arc::default() }, requests)
     }
 
     /// Makes a message a dead letter. One that goes straight to the database needs no publication, which RabbitMQ
@@ -88,12 +105,14 @@ impl LetterStore {
         Ok((ready, kept.ok().and_then(Result::ok).map(|(kept, _)| kept + dead)))
     }
 
-    /// Returns the number of letters that [`Self::reasons`] covers.
-    pub(crate) async fn count(&self) -> Result<u64, LetterError> {
-        if self.broker.server().is_none() {
-            return Ok(self.broker.depth().await?.dead);
-        }
-        Ok(self.database.count_letters().await?.0)
+    /// Returns the version of the letters that [`Self::reasons`] covers.
+    pub(crate) async fn version(&self) -> Result<LettersVersion, LetterError> {
+        let removals = self.removals.load(Ordering::Relaxed);
+        let (total, latest) = match self.broker.server() {
+            Some(_) => self.database.count_letters().await?,
+            None => (self.broker.depth().await?.dead, 0),
+        };
+        Ok(LettersVersion { total, latest, removals })
     }
 
     /// Returns the reasons, in the order of their first letters. In a queue of this process, the oldest letters count.
@@ -151,7 +170,7 @@ impl LetterStore {
 
     /// See [`Broker::replay`]. A letter is deleted only after the broker has confirmed its message.
     pub(crate) async fn replay(&self, id: Option<&str>) -> Result<u64, LetterError> {
-        let Some(server) = self.collected().await else { return Ok(self.broker.replay(id).await?) };
+        let Some(server) = self.collected().await else { return self.note_removal(self.broker.replay(id).await) };
         let deadline = Instant::now() + REPLAY_TIMEOUT;
         // Later letters are left alone: a replayed message may have been rejected again.
         let (_, latest) = self.database.count_letters().await?;
@@ -173,7 +192,7 @@ impl LetterStore {
     /// See [`Broker::discard`].
     pub(crate) async fn discard(&self, id: Option<&str>) -> Result<u64, LetterError> {
         if self.collected().await.is_none() {
-            return Ok(self.broker.discard(id).await?);
+            return self.note_removal(self.broker.discard(id).await);
         }
         Ok(self.database.discard_letters(LetterFilter::Message(id)).await?)
     }
@@ -185,16 +204,22 @@ impl LetterStore {
         }
         // A broker from another crate may implement only `expire`. That is enough if `since_ms` is `i64::MIN`, which
         // means no lower bound.
-        Ok(match since_ms {
-            _ if self.broker.depth().await?.dead == 0 => 0,
-            i64::MIN => self.broker.expire(before_ms, max).await?,
-            _ => self.broker.expire_since(since_ms, before_ms, max).await?,
-        })
+        match since_ms {
+            _ if self.broker.depth().await?.dead == 0 => Ok(0),
+            i64::MIN => self.note_removal(self.broker.expire(before_ms, max).await),
+            _ => self.note_removal(self.broker.expire_since(since_ms, before_ms, max).await),
+        }
     }
 
     /// Writes letters to the database.
     pub(super) async fn keep(&self, letters: &[DeadLetter]) -> Result<(), DatabaseError> {
         self.database.keep_letters(&letters.iter().map(new_letter).collect::<Vec<_>>()).await
+    }
+
+    /// Passes on the number of letters that a queue of this process has removed. It may also have removed some before an error.
+    fn note_removal(&self, removed: Result<u64, BrokerError>) -> Result<u64, LetterError> {
+        self.removals.fetch_add(1, Ordering::Relaxed);
+        Ok(removed?)
     }
 
     /// Returns the server of the queue, if there is one, after its letters have had time to reach the database.

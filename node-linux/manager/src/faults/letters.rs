@@ -17,7 +17,7 @@ use symphony_pipeline::{
 use symphony_protocols::unix_time::now_ms;
 use symphony_store::LetterReason;
 
-use crate::dead_letters::LetterStore;
+use crate::dead_letters::{LetterStore, LettersVersion};
 
 /// Most causes with a fault of their own. Further ones share a fault, because a reason can quote arbitrary names.
 const CAUSES_MAX: usize = 20;
@@ -26,23 +26,23 @@ const FURTHER_CAUSES: &str = "letters-other";
 const WORDS_MAX: usize = 30;
 
 const REMEDY: &str = "Read the reason under Problems, or with `symphony dlq ls`. Correct the publisher or the cause. \
-                      Then retry or discard the messages.";
+                      Then retry or discard the messages. A retry does not store a message whose item has had a later \
+                      reading meanwhile.";
 
 /// The faults of the latest reading.
 #[derive(Default)]
 pub(super) struct LetterCauses {
-    /// The number of letters at that time.
-    total: u64,
+    version: LettersVersion,
     faults: Vec<Fault>,
 }
 
 impl LetterCauses {
     /// Returns a fault for each cause; none if the letters cannot be read.
     pub(super) async fn faults(&mut self, letters: &LetterStore) -> Option<Vec<Fault>> {
-        let total = within(SOURCE_TIMEOUT, letters.count()).await.ok()?;
-        if total != self.total {
+        let version = within(SOURCE_TIMEOUT, letters.version()).await.ok()?;
+        if version != self.version {
             let reasons = within(SOURCE_TIMEOUT, letters.reasons()).await.ok()?;
-            *self = Self { total, faults: by_cause(reasons, now_ms()) };
+            *self = Self { version, faults: by_cause(reasons, now_ms()) };
         }
         Some(self.faults.clone())
     }
@@ -110,7 +110,11 @@ fn id_from_words(reason: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use symphony_model::item::Item;
+    use symphony_protocols::broker::{self, Message};
+    use symphony_store::Store;
 
     use super::*;
 
@@ -156,6 +160,29 @@ mod tests {
         ] {
             let reworded = code.with_sentence("other words") + remark;
             assert_eq!(counts([released.to_owned() + remark, reworded]), [2], "{code:?}");
+        }
+    }
+
+    #[tokio::test]
+    async fn the_fault_follows_a_letter_that_takes_the_place_of_another() {
+        let folder = tempfile::tempdir().unwrap();
+        let url = |file| format!("sqlite:{}", folder.path().join(file).display());
+        let queue = broker::open(&url("queue.db"), "items").await.unwrap();
+        let database = Store::open(&url("symphony.db"), None).await.unwrap();
+        let (letters, _) = LetterStore::new(Arc::clone(&queue), database);
+        let message = Message { id: "m".into(), content_type: "text/plain".into(), body: "text".into() };
+
+        let mut causes = LetterCauses::default();
+        for reason in ["one cause", "another cause"] {
+            letters.discard(None).await.unwrap();
+            queue.bury(&message, reason).await.unwrap();
+            let faults = loop {
+                // A busy machine can exceed the time for a source.
+                if let Some(faults) = causes.faults(&letters).await {
+                    break faults;
+                }
+            };
+            assert_eq!(faults[0].id, fault_id(reason));
         }
     }
 
