@@ -133,12 +133,12 @@ static POSTGRES: Dialect = Dialect {
     // overlapping writes could keep that transaction waiting for ever. Advisory locks are granted in order.
     stop_writes: Some("SELECT 1 FROM pg_advisory_xact_lock('fence'::regclass::oid::int, 0)"),
     locked_tables: Some(
-        "SELECT relname::text AS name, pid::bigint AS process
+        "SELECT relname::text AS name, pid::bigint AS process, granted AS is_granted
         FROM pg_locks JOIN pg_class ON pg_class.oid = relation JOIN pg_namespace ON pg_namespace.oid = relnamespace
         WHERE locktype = 'relation' AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
-        AND nspname = current_schema() AND relname = ANY (string_to_array($1, ',')) AND granted
+        AND nspname = current_schema() AND relname = ANY (string_to_array($1, ','))
         AND mode IN ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock')
-        ORDER BY relname",
+        ORDER BY granted DESC, waitstart, relname",
     ),
     own_number: Some("SELECT pg_backend_pid()::bigint"),
     skip_sync: Some("SET LOCAL synchronous_commit = off"),

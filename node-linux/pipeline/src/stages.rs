@@ -7,7 +7,7 @@ use symphony_model::{
     records::{Counts, Rates},
 };
 use symphony_protocols::http::ClientError;
-use symphony_store::Store;
+use symphony_store::{DatabaseError, Store};
 use tokio::time::timeout;
 
 /// Longest wait for one source of the report. All sources are asked at the same time.
@@ -25,7 +25,7 @@ const UNWRITABLE_ADVICE: &str = "The database answers, but stores nothing. Items
 pub async fn diagnose_database(source: &Store) -> Stage {
     let stage = Stage::new(StageName::Database);
     let answer = match timeout(SOURCE_TIMEOUT, source.why_unwritable()).await {
-        Ok(answer) => answer.map_err(|error| error.to_string()),
+        Ok(answer) => answer.map_err(|error| database_cause(&error)),
         Err(_) => Err(source.explain_silence(SOURCE_TIMEOUT)),
     };
     match (answer, source.storage_failure()) {
@@ -33,6 +33,15 @@ pub async fn diagnose_database(source: &Store) -> Stage {
         (_, Some(reason)) | (Err(reason), None) => stage.failed(reason, DATABASE_ADVICE),
         (Ok(Some(reason)), None) => stage.failed(reason, UNWRITABLE_ADVICE),
         (Ok(None), None) => stage,
+    }
+}
+
+/// Returns an error as the cause of a fault of the database. It begins with what went wrong, because banners cut it short.
+#[must_use]
+pub fn database_cause(error: &DatabaseError) -> String {
+    match error {
+        DatabaseError::Unavailable(reason) => reason.clone(),
+        other => other.to_string(),
     }
 }
 

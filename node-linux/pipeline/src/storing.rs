@@ -37,7 +37,7 @@ impl LeaderAnswer {
         let unreachable = error_of(DATABASE).map(|error| (error, DATABASE_ADVICE));
         let unwritable = error_of(STORAGE).or_else(|| error_of(STORAGE_RECOVERY)).map(|error| (error, WRITE_ADVICE));
         let Some((error, advice)) = unreachable.or(unwritable) else { return Self::Stores };
-        let reason = format!("the leader, node {name}, cannot store: {error}");
+        let reason = format!("{error}; the leader, node {name}, cannot store");
         Self::CannotStore(Diagnosis { reason, advice: advice.to_owned() })
     }
 }

@@ -70,7 +70,7 @@ impl Writes {
 
         match &result {
             Ok(_) => self.update(|state| state.note_success(kind, Instant::now())),
-            Err(error @ DatabaseError::Unavailable(_)) => self.note_failure(kind, error.to_string()),
+            Err(DatabaseError::Unavailable(reason)) => self.note_failure(kind, reason.clone()),
             // The content is at fault, or this node no longer leads.
             Err(_) => {}
         }
@@ -108,7 +108,7 @@ impl Writes {
 
     async fn make_trial(&self, token: &Token, scope: TrialScope) {
         let result = match Box::pin(self.database.trial_write(token, scope)).await {
-            Err(error @ DatabaseError::Unavailable(_)) => Err(error.to_string()),
+            Err(DatabaseError::Unavailable(reason)) => Err(reason),
             // A constraint that the database's owner has added may refuse just the trial's item. If that counted as a failed
             // trial, no bad message would ever be blamed.
             Ok(()) | Err(DatabaseError::Invalid(_)) => Ok(()),

@@ -7,12 +7,14 @@ use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
 use symphony_adapters::item::Item;
 use symphony_test_support::until;
 use symphony_tests::{
-    cluster::TOKEN,
+    cluster::{TOKEN, programs},
     database::incoming,
     mailbox::Mailbox,
+    queue::{item_message, next, ready},
     runtime::block_on,
     servers::{
         postgres::{PROGRAMS, Postgres},
+        shared::VirtualHost,
         trial,
     },
 };
@@ -24,6 +26,15 @@ pub(crate) fn trials() -> Vec<Trial> {
         trial("storing::a_locked_table_is_a_fault_through_a_restart_and_ends_without_a_write", PROGRAMS, || {
             let postgres = Postgres::start();
             block_on(lock_table(&postgres.create_database()));
+        }),
+        trial("storing::a_lock_that_waits_is_named_by_its_process", PROGRAMS, || {
+            let postgres = Postgres::start();
+            block_on(wait_for_lock(&postgres.create_database()));
+        }),
+        trial("storing::a_consumer_that_is_no_manager_is_a_fault_until_it_leaves", &programs(&[]), || {
+            let rabbitmq = VirtualHost::take();
+            let postgres = Postgres::start();
+            block_on(consume_beside_manager(&rabbitmq.url(), &postgres.create_database()));
         }),
         trial("storing::an_item_is_refused_only_if_another_one_would_be_stored", PROGRAMS, || {
             let postgres = Postgres::start();
@@ -68,6 +79,46 @@ async fn lock_table(database: &str) {
     assert_eq!(status["counts"]["items"], 1, "a trial has left its item");
 }
 
+async fn wait_for_lock(database: &str) {
+    let setup = Installation::new(1, database).await;
+    let _node = setup.cluster.start_node(1);
+    let _manager = setup.cluster.start("manager", &[]);
+    store(&setup, 1).await;
+
+    let mut report = PgConnection::connect(database).await.unwrap();
+    run(&mut report, "BEGIN; SELECT count(*) FROM items").await;
+    let mut vacuum = PgConnection::connect(database).await.unwrap();
+    let process: i32 = sqlx::query_scalar("SELECT pg_backend_pid()").fetch_one(&mut vacuum).await.unwrap();
+
+    let is_named = async {
+        until("a failed write", async || post(&setup, 2).await.filter(|status| *status == 503)).await;
+        setup.mail_with(&format!("Cause: PostgreSQL's process {process} waits")).await;
+    };
+    tokio::select! {
+        () = run(&mut vacuum, "VACUUM FULL items") => panic!("the report holds no lock"),
+        () = is_named => {}
+    }
+}
+
+async fn consume_beside_manager(broker: &str, database: &str) {
+    let setup = Installation::with_queue(1, database, broker.to_owned(), tempfile::tempdir().unwrap()).await;
+    let script = ready(broker, "symphony.items").await;
+    let mut subscription = script.consume(10).await.unwrap();
+    script.publish(&item_message(1)).await.unwrap();
+    let _held = next(&mut subscription).await;
+
+    let _node = setup.cluster.start_node(1);
+    let _manager = setup.cluster.start("manager", &[]);
+    let mail = setup.mail_with("a consumer that is no manager").await;
+    assert!(mail.text.contains("Problem: Queue"), "{}", mail.text);
+    let mut health = setup.cluster.start_as("health", "health", &["pipeline"], &[]);
+    assert_eq!(health.wait(), Some(1), "{}", health.output());
+
+    script.close().await;
+    setup.mail_with("Resolved: Queue\n").await;
+    until("the item", async || setup.node_json("/v1/status").await.filter(|it| it["counts"]["items"] == 1)).await;
+}
+
 async fn add_constraint(database: &str) {
     let setup = Installation::new(1, database).await;
     let _node = setup.cluster.start_node(1);
@@ -90,6 +141,11 @@ async fn add_constraint(database: &str) {
     run(&mut owner, "DROP TRIGGER of_all ON items").await;
     run(&mut owner, &format!("ALTER TABLE items ADD CHECK (id <> '{id}' AND site = '{site}')")).await;
     assert_eq!(answer().await, StatusCode::UNPROCESSABLE_ENTITY);
+
+    // The id of a dead letter's fault depends on this form.
+    let refusal = until("the refusal", async || send(&setup, 2).await?.json::<serde_json::Value>().await.ok()).await;
+    let detail = refusal["detail"].as_str().unwrap();
+    assert!(detail.starts_with("new row") && detail.ends_with("\" (SQLSTATE 23514)"), "{detail}");
 }
 
 async fn lose_content(database: &str) {
@@ -129,8 +185,12 @@ async fn lose_content(database: &str) {
 }
 
 async fn post(setup: &Installation, number: usize) -> Option<StatusCode> {
+    Some(send(setup, number).await?.status())
+}
+
+async fn send(setup: &Installation, number: usize) -> Option<reqwest::Response> {
     let request = setup.visitor.client().post(format!("{}/v1/items", setup.cluster.urls()[&1])).bearer_auth(TOKEN);
-    Some(request.json(&json!({ "items": [incoming(number)] })).send().await.ok()?.status())
+    request.json(&json!({ "items": [incoming(number)] })).send().await.ok()
 }
 
 /// Sends an item to the web node until that has confirmed it.

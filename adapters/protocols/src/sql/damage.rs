@@ -7,7 +7,10 @@ use std::{
 
 use tokio::time::Instant;
 
-use super::{Connection, Database, DatabaseError, error::is_damage};
+use super::{
+    Connection, Database, DatabaseError,
+    error::{is_damage, message},
+};
 
 const REMEDY_SQLITE: &str = "stop Symphony, and restore a backup with `symphony restore --replace FILE`";
 
@@ -30,7 +33,7 @@ impl Damage {
     /// Remembers an error if it reports damage.
     pub(super) fn note_error(&self, error: &sqlx::Error) {
         if is_damage(error) {
-            self.note(error.to_string());
+            self.note(message(error));
         }
     }
 
@@ -69,7 +72,7 @@ impl Connection {
     /// Runs SQLite's `PRAGMA quick_check` or `PRAGMA integrity_check`, and returns its first finding.
     pub async fn first_damage(&mut self, check: &'static str) -> sqlx::Result<Option<String>> {
         let (verdict,): (String,) = match self.script(check).await {
-            Err(error) if is_damage(&error) => return Ok(Some(error.to_string())),
+            Err(error) if is_damage(&error) => return Ok(Some(message(&error))),
             answer => answer?.one()?,
         };
         // A finding may follow a line with the name of the database.

@@ -126,7 +126,11 @@ fn sqlite_code(error: &(dyn sqlx::error::DatabaseError + 'static)) -> Option<u32
 }
 
 /// Returns the message. For a refused certificate, it says what to do.
-fn message(error: &sqlx::Error) -> String {
+pub(super) fn message(error: &sqlx::Error) -> String {
+    // sqlx would add a prefix, and a line number of PostgreSQL's source that looks like a process id.
+    if let (Some(error), Some(code)) = (error.as_database_error(), sqlstate(error)) {
+        return format!("{} (SQLSTATE {code})", error.message());
+    }
     Refusal::find(error).map_or_else(|| error.to_string(), |refusal| refusal.with_code())
 }
 

@@ -33,12 +33,13 @@ pub enum TrialScope {
     AllTables,
 }
 
-/// A table that another client has closed to writes.
+/// A table that another client has closed to writes. They also queue behind a lock that is not granted yet.
 #[derive(Deserialize)]
 struct LockRow {
     name: String,
     /// A prepared transaction has no process.
     process: Option<i64>,
+    is_granted: bool,
 }
 
 impl Store {
@@ -71,9 +72,17 @@ impl Store {
             TrialScope::Items => ITEM_TABLES.to_owned(),
             TrialScope::AllTables => migrations::table_list(),
         };
-        let Some(LockRow { name, process }) = self.read(query, &[&tables]).await?.first()? else { return Ok(()) };
+        let Some(LockRow { name, process, is_granted }) = self.read(query, &[&tables]).await?.first()? else {
+            return Ok(());
+        };
 
-        let client = process.map_or_else(|| "a prepared transaction".to_owned(), |pid| format!("its process {pid}"));
-        Err(DatabaseError::Unavailable(format!("{client} has locked the table {name}")))
+        let client =
+            process.map_or_else(|| "a prepared transaction".to_owned(), |pid| format!("PostgreSQL's process {pid}"));
+        let reason = if is_granted {
+            format!("{client} has locked the table {name}")
+        } else {
+            format!("{client} waits to lock the table {name}, and writes wait behind it")
+        };
+        Err(DatabaseError::Unavailable(reason))
     }
 }

@@ -76,8 +76,14 @@ fn by_cause(reasons: Vec<LetterReason>, now_ms: i64) -> Vec<Fault> {
 fn fault_id(reason: &str) -> String {
     match LetterCode::parse(reason) {
         Some((code, remark)) => id_from_words(&(released_words(code) + remark)),
-        None => id_from_words(reason),
+        None => id_from_words(released_postgres_words(reason).as_deref().unwrap_or(reason)),
     }
+}
+
+/// Returns the words that release 0.2.6 has for a refusal by PostgreSQL, such as `422: invalid input (SQLSTATE 22P02)`.
+fn released_postgres_words(reason: &str) -> Option<String> {
+    let (message, _) = reason.strip_prefix("422: ")?.strip_suffix(')')?.rsplit_once(" (SQLSTATE ")?;
+    Some(format!("error returned from database: {message} at line"))
 }
 
 /// Returns the words from which release 0.2.5 has derived the id of a code. Nobody reads them, so never reword them.
@@ -161,6 +167,13 @@ mod tests {
             let reworded = code.with_sentence("other words") + remark;
             assert_eq!(counts([released.to_owned() + remark, reworded]), [2], "{code:?}");
         }
+    }
+
+    #[test]
+    fn a_refusal_by_postgres_keeps_its_released_id() {
+        let message = r#"new row for relation "items" violates check constraint "warm""#;
+        let released = format!("422: error returned from database: {message} at line 2034");
+        assert_eq!(fault_id(&format!("422: {message} (SQLSTATE 23514)")), fault_id(&released));
     }
 
     #[tokio::test]
