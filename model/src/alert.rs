@@ -5,7 +5,7 @@
 //!
 //! | for | modules |
 //! |---|---|
-//! | every item | `index` finds the rules, `number_limit` and `excursion` judge numbers, `told` leaves out what a person knows, `need` and `muted` find rules that cannot fire |
+//! | every item | `index` finds the rules, `number_limit` and `excursion` judge numbers, `told` leaves out what a person knows, `need`, `muted` and `percentages` find rules that cannot fire |
 //! | recipients | `delivery`, `destination`, `http_target` |
 //! | offers and tracked products | `price_rules`, `watch`, `offer_move`, `new_low` |
 //!
@@ -47,6 +47,7 @@ mod need;
 pub mod new_low;
 mod number_limit;
 mod offer_move;
+mod percentages;
 mod price_rules;
 pub mod told;
 mod watch;
@@ -61,9 +62,10 @@ pub use self::{
     destination::Destination,
     http_target::HttpTarget,
     index::Rules,
-    muted::{MutedLimit, MutedLimits, MutedSearch},
+    muted::{LimitSearch, LimitSources, MutedCause, MutedLimit, MutedLimits, MutedSearch},
     need::Need,
     number_limit::NumberLimit,
+    percentages::Percentages,
     price_rules::{Limit, Scope},
     watch::Watch,
 };

@@ -1,77 +1,79 @@
-//! Finds the limits that cannot judge the value of an item, such as `ERR`, and decides which of them are news.
+//! The limits that cannot do their work, and which of them are news.
 //!
-//! Such a limit is *muted*: `temperature above 30` raises no alert while a sensor sends `ERR`. A search tries the
-//! limits on the items, and each limit that it newly finds muted gets a notice.
+//! Such a limit is *muted*: `temperature above 30` raises no alert while a sensor sends `ERR`, or after the sender has
+//! renamed the field. `search` tries the limits on the items, and each limit that it newly finds muted gets a notice.
+
+mod search;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
-use super::{NumberLimit, Rule};
-use crate::{
-    item::{Item, nested},
-    number::NumberColumns,
-    table::as_text,
-    text,
-};
+pub use self::search::{LimitSearch, LimitSources, MutedSearch};
+use super::NumberLimit;
 
 /// A limit that is muted again within this time has no further notice. A sensor may fail every night.
 const REMEMBERED_MS: i64 = 7 * 24 * 3_600_000;
 
-/// Most characters of a title or a value in an example.
-const EXAMPLE_LEN_MAX: usize = 60;
+/// Time for which a limit must lack values before its notice. The first record of a new source may be one without the field.
+const CONFIRMATION_MS: u64 = 10_000;
 
-/// A limit that cannot judge the values of some items.
+/// A limit that cannot do its work.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MutedLimit {
     /// Name of its rule.
     pub rule: String,
     /// The limit.
     pub limit: NumberLimit,
-    /// The number of such items.
+    /// Why it is muted.
+    #[serde(default)]
+    pub cause: MutedCause,
+    /// The source for which it is muted; none if that may be several.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub site: Option<String>,
+    /// The number of items that it cannot judge. Release 0.2.6 words every cause with this field and the next two.
     pub items: u64,
     /// The title of one of them.
     pub title: String,
-    /// The value of that item.
+    /// An example of their values.
     pub value: String,
-    /// Since when the limit can judge all values again.
+    /// Since when its notice has been waiting for [`CONFIRMATION_MS`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    unconfirmed_since_ms: Option<i64>,
+    /// Since when the limit works again.
     ended_at_ms: Option<i64>,
 }
 
-/// The limits that are muted, or were lately. Each has had its notice. The database stores this as JSON.
+/// Why a limit is muted.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum MutedCause {
+    /// No item has a value in its field.
+    NoValue,
+    /// Its level seems to be in percent, but a workbook stores 95 % as 0.95.
+    Percentages,
+    /// An item has a value that it cannot judge, such as `ERR`.
+    #[default]
+    #[serde(other)]
+    Unreadable,
+}
+
+/// The limits that are muted, or were lately. The database stores this as JSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MutedLimits(BTreeMap<String, MutedLimit>);
 
-/// The muted limits among the items that were examined so far.
-#[derive(Debug, Default)]
-pub struct MutedSearch(BTreeMap<String, MutedLimit>);
-
-impl MutedSearch {
-    /// Tries the limits of a rule on an item. `columns` are those of the item's feed.
-    pub fn examine(&mut self, rule: &Rule, item: &Item, columns: &NumberColumns) {
-        if rule.site.as_ref().is_some_and(|site| *site != item.site) {
-            return;
-        }
-
-        let start = |text: &str| text.chars().take(EXAMPLE_LEN_MAX).collect();
-        let name = &rule.recipients.rule;
-        for limit in &rule.limits {
-            let Some(value) = value_of(item, &limit.field, columns) else { continue };
-            if !limit.is_muted_by(value, columns) || !rule.chooses(item, &text::searchable(item)) {
-                continue;
-            }
-
-            // The limits of a rule for one field share their problem.
-            let muted = self.0.entry(format!("{name:?} {}", limit.field)).or_insert_with(|| MutedLimit {
-                rule: name.clone(),
-                limit: limit.clone(),
-                items: 0,
-                title: start(&item.title),
-                value: start(&as_text(value)),
-                ended_at_ms: None,
-            });
-            muted.items += u64::from(muted.limit == *limit);
+impl MutedLimit {
+    /// Returns the name of its problem. Each problem has one notice.
+    fn key(&self) -> String {
+        let Self { rule, limit, site, .. } = self;
+        let site = site.as_deref().unwrap_or_default();
+        match self.cause {
+            // The limits of a rule for one field share these two problems.
+            MutedCause::Unreadable => format!("{rule:?} {}", limit.field),
+            MutedCause::NoValue => format!("no value {rule:?} {site:?} {}", limit.field),
+            MutedCause::Percentages => format!("percentages {rule:?} {site:?} {limit}"),
         }
     }
 }
@@ -82,86 +84,33 @@ impl MutedLimits {
         self.0.values().filter(|muted| muted.ended_at_ms.is_none())
     }
 
+    /// Returns whether a notice waits for a later search, even if no item changes until then.
+    pub fn awaits_confirmation(&self) -> bool {
+        self.0.values().any(|muted| muted.unconfirmed_since_ms.is_some())
+    }
+
     /// Takes the result of a whole search, and returns the limits that need a notice.
-    pub fn update(&mut self, search: MutedSearch, now_ms: i64) -> Vec<MutedLimit> {
-        // First mark all limits as ended. The loop below replaces those that are still muted.
-        self.0.retain(|_, muted| {
-            let ended_at_ms = *muted.ended_at_ms.get_or_insert(now_ms);
-            now_ms.saturating_sub(ended_at_ms) < REMEMBERED_MS
-        });
+    pub fn update(&mut self, search: &MutedSearch, now_ms: i64) -> Vec<MutedLimit> {
+        let mut earlier = std::mem::take(&mut self.0);
+        earlier.retain(|_, muted| muted.ended_at_ms.is_none_or(|at_ms| now_ms.saturating_sub(at_ms) < REMEMBERED_MS));
 
         let mut news = Vec::new();
-        for (key, muted) in search.0 {
-            if self.0.insert(key, muted.clone()).is_none() {
-                news.push(muted);
+        for (key, found) in &search.found {
+            // None if the problem has had its notice.
+            let untold_since_ms = earlier.remove(key).map_or(Some(now_ms), |known| known.unconfirmed_since_ms);
+            let unconfirmed_since_ms = untold_since_ms
+                .filter(|since_ms| found.cause == MutedCause::NoValue && now_ms.abs_diff(*since_ms) < CONFIRMATION_MS);
+            if untold_since_ms.is_some() && unconfirmed_since_ms.is_none() {
+                news.push(found.clone());
             }
+            self.0.insert(key.clone(), MutedLimit { unconfirmed_since_ms, ..found.clone() });
+        }
+
+        // The others have ended. Remember those that have had a notice.
+        for (key, mut muted) in earlier.into_iter().filter(|(_, muted)| muted.unconfirmed_since_ms.is_none()) {
+            muted.ended_at_ms.get_or_insert(now_ms);
+            self.0.insert(key, muted);
         }
         news
-    }
-}
-
-/// Returns the value of a field. Among the numbers of a list's stock, a word such as "sold out" becomes the availability.
-fn value_of<'a>(item: &'a Item, field: &str, columns: &NumberColumns) -> Option<&'a Value> {
-    let is_stock_of_list = field == "stock" && columns.0.contains_key(field);
-    match nested::get(item, field) {
-        None if is_stock_of_list => nested::get(item, "availability"),
-        value => value,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    fn search(rule: Rule, value: &str) -> MutedSearch {
-        let limits = ["t above 5", "t below 1"].map(|limit| limit.parse().unwrap()).into();
-        let item =
-            json!({"id": "a", "site": "s", "url": "", "title": "Pump", "fields": {"t": value}, "scraped_at_ms": 1});
-        let mut search = MutedSearch::default();
-        search.examine(&Rule { limits, ..rule }, &serde_json::from_value(item).unwrap(), NumberColumns::NONE);
-        search
-    }
-
-    #[test]
-    fn a_muted_limit_is_told_once_and_again_after_a_good_week() {
-        let mut muted = MutedLimits::default();
-        for (day, value, told, present) in [
-            (0, "4", 0, 0),
-            (1, "ERR", 1, 1),
-            (20, "n/a", 0, 1),
-            (21, "4", 0, 0),
-            (27, "ERR", 0, 1),
-            (28, "4", 0, 0),
-            (35, "ERR", 1, 1),
-        ] {
-            let news = muted.update(search(Rule::default(), value), day * 24 * 3_600_000);
-            assert_eq!((news.len(), muted.present().count()), (told, present), "day {day}");
-        }
-    }
-
-    #[test]
-    fn a_word_in_the_stock_of_a_list_mutes_its_limit() {
-        let rule = Rule { limits: vec!["stock below 10".parse().unwrap()], ..Rule::default() };
-        for (fields, columns, found) in [
-            (json!({"availability": "out_of_stock"}), json!({"stock": {}}), 1),
-            (json!({"availability": "out_of_stock", "stock": 0}), json!({"stock": {}}), 0),
-            (json!({"availability": "out_of_stock"}), json!({}), 0),
-        ] {
-            let item =
-                json!({"id": "a", "site": "s", "url": "", "title": "Pump", "fields": fields, "scraped_at_ms": 1});
-            let mut search = MutedSearch::default();
-            search.examine(&rule, &serde_json::from_value(item).unwrap(), &serde_json::from_value(columns).unwrap());
-            assert_eq!(search.0.len(), found, "{fields}");
-        }
-    }
-
-    #[test]
-    fn only_an_item_that_the_rule_chooses_mutes_its_limit() {
-        for (site, word, found) in [("s", "pump", 1), ("other", "pump", 0), ("s", "boiler", 0)] {
-            let rule = Rule { site: Some(site.into()), words: vec![word.into()], ..Rule::default() };
-            assert_eq!(search(rule, "ERR").0.len(), found, "{site} {word}");
-        }
     }
 }

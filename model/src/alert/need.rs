@@ -1,9 +1,8 @@
-//! Finds the rules that cannot fire, because their items lack what they name.
+//! Finds the rules that cannot fire, because their items lack what they name. `muted` does that for limits.
 
 use super::{Event, Rule};
 use crate::{
     item::{Item, kind::ItemKind, nested},
-    number::NumberColumns,
     stock::Stock,
 };
 
@@ -12,8 +11,6 @@ use crate::{
 pub enum Need {
     /// A field at this path.
     Field(String),
-    /// A number at this path.
-    Number(String),
     /// A price.
     Price,
     /// A price in this currency.
@@ -23,13 +20,10 @@ pub enum Need {
 }
 
 impl Need {
-    /// Returns whether an item has it, or may well have it after its next change. `columns` are those of its feed.
-    pub fn is_met_by(&self, item: &Item, columns: &NumberColumns) -> bool {
+    /// Returns whether an item has it, or may well have it after its next change.
+    pub fn is_met_by(&self, item: &Item) -> bool {
         match self {
             Self::Field(path) => nested::get(item, path).is_some(),
-            // A sensor may send null while it has no reading.
-            Self::Number(path) => nested::get(item, path)
-                .is_some_and(|value| value.is_null() || columns.written_number(path, value).is_some()),
             Self::Price => ItemKind::from_item(item).is_offer(),
             Self::PriceIn(currency) => match ItemKind::from_item(item) {
                 ItemKind::Offer { price, .. } => price.currency == *currency,
@@ -42,11 +36,11 @@ impl Need {
 }
 
 impl Rule {
-    /// Returns groups of needs. If no need of a group is met, the rule or one of its limits cannot fire.
+    /// Returns groups of needs. If no need of a group is met, the rule or its other events cannot fire.
     pub fn needs(&self) -> Vec<Vec<Need>> {
-        let choice = self.field.iter().map(|path| vec![Need::Field(path.clone())]);
-        let limits = self.limits.iter().map(|limit| vec![Need::Number(limit.field.clone())]);
-        choice.chain(limits).chain(self.needs_of_events()).collect()
+        // The lack of a field with a limit is already the problem of that limit.
+        let choice = self.field.iter().filter(|path| self.limits.iter().all(|limit| limit.field != **path));
+        choice.map(|path| vec![Need::Field(path.clone())]).chain(self.needs_of_events()).collect()
     }
 
     /// Returns whether one of its events is about a price.
@@ -87,11 +81,11 @@ mod tests {
     fn can_fire(rule: &Rule, fields: &Value) -> bool {
         let item = json!({"id": "a", "site": "s", "url": "", "title": "t", "fields": fields, "scraped_at_ms": 1});
         let item = serde_json::from_value(item).unwrap();
-        rule.needs().iter().all(|group| group.iter().any(|need| need.is_met_by(&item, NumberColumns::NONE)))
+        rule.needs().iter().all(|group| group.iter().any(|need| need.is_met_by(&item)))
     }
 
     #[test]
-    fn a_rule_needs_its_choice_each_limit_and_one_of_its_other_events() {
+    fn a_rule_needs_its_choice_and_one_of_its_other_events() {
         let sensor = json!({"air": {"heat": "21.5", "mode": "auto", "wind": null}});
         let changed = |names: &[&str]| Rule { changed: names.iter().map(|&it| it.into()).collect(), ..Rule::default() };
         let limit = |text: &str| Rule { limits: vec![text.parse().unwrap()], ..changed(&["*"]) };
@@ -101,10 +95,7 @@ mod tests {
             (changed(&["air.mood"]), false),
             (Rule { events: vec![Event::New], ..changed(&["air.mood"]) }, true),
             (Rule { field: Some("water".into()), ..changed(&["*"]) }, false),
-            (limit("air.heat above 30"), true),
-            (limit("air.wind above 30"), true),
-            (limit("air.mode above 30"), false),
-            (limit("heat above 30"), false),
+            (Rule { field: Some("heat".into()), ..limit("heat above 30") }, true),
             (Rule { changed: vec!["air.mood".into()], ..limit("air.heat above 30") }, false),
             (Rule { price_fell: Some(0), ..Rule::default() }, false),
             (Rule { events: vec![Event::OutOfStock], ..Rule::default() }, false),

@@ -12,6 +12,12 @@ use crate::{
     number::{Bound, Notation, NumberColumns},
 };
 
+/// A level up to 1 that is this many times the largest percentage is nearer to the column in percent: 0.5 beside 0.002.
+const SMALL_LEVEL_RATIO_MAX: f64 = 10.0;
+
+/// An upper limit beyond 100 % is within reach up to this many times the largest percentage: 1.2 beside 0.9.
+const OVERLOAD_RATIO_MAX: f64 = 1.5;
+
 /// A limit for a number. Settings and the database have it as a text.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
@@ -37,11 +43,8 @@ impl NumberLimit {
     }
 
     /// Returns whether the limit cannot judge a value, and no problem of its feed's `columns` says so.
-    ///
-    /// Null, an empty text and a dash are no values.
     pub fn is_muted_by(&self, value: &Value, columns: &NumberColumns) -> bool {
-        let is_blank = |text: &str| text.trim().trim_matches(['-', '–', '—']).is_empty();
-        if value.is_null() || value.as_str().is_some_and(is_blank) {
+        if is_missing(value) {
             return false;
         }
         if let Some(column) = columns.undecided(&self.field, value) {
@@ -50,6 +53,27 @@ impl NumberLimit {
 
         let written = columns.written_number(&self.field, value);
         written.and_then(|written| self.deciding_number(value, written)).is_none()
+    }
+
+    /// Returns the limit with a hundredth of its level: `fill above 0.8` for `fill above 80`.
+    #[must_use]
+    pub fn as_fraction(&self) -> Self {
+        // Unlike a division, an exponent adds no rounding error.
+        let level = self.level().and_then(|level| nested::parse_number(&format!("{level}e-2")));
+        Self { level: level.unwrap_or_default().to_string(), ..self.clone() }
+    }
+
+    /// Returns whether the level seems to be in percent, while the values are fractions up to `largest`.
+    pub(super) fn seems_in_percent(&self, largest: f64) -> bool {
+        let level = self.level().unwrap_or_default().abs();
+        if level <= 1.0 {
+            // A column of zeros says nothing against such a level.
+            return largest > 0.0 && level > largest * SMALL_LEVEL_RATIO_MAX;
+        }
+        match self.side {
+            Side::Above => level > largest * OVERLOAD_RATIO_MAX,
+            Side::Below => level > largest,
+        }
     }
 
     /// Returns the limit without its field, such as "above 30".
@@ -103,6 +127,12 @@ impl NumberLimit {
     pub(super) fn is_beyond(&self, number: Option<f64>) -> bool {
         number.and_then(|number| self.excess(number)).is_some_and(|excess| excess > 0.0)
     }
+}
+
+/// Returns whether a value stands for none: null, an empty text or a dash.
+pub(super) fn is_missing(value: &Value) -> bool {
+    let is_blank = |text: &str| text.trim().trim_matches(['-', '–', '—']).is_empty();
+    value.is_null() || value.as_str().is_some_and(is_blank)
 }
 
 /// Reads a limit that a user has typed. The error says what to write.
@@ -207,6 +237,30 @@ mod tests {
             }
         }
         assert!(!is_crossed("tank.level above 5", &json!(">9"), &json!(8)));
+    }
+
+    #[test]
+    fn a_level_far_from_the_fractions_of_its_column_seems_to_be_in_percent() {
+        for (largest, in_percent, as_fraction) in [
+            (0.45, "above 80|below 20|below -5", "above 0.8|below 0.2|above 1|below -0.05|below 0"),
+            (1.0, "above 2|below 1.5", "above 1.2|below 1"),
+            (2.4, "above 150|below 50", "above 3|below 1.5"),
+            (0.004, "above 0.5|above 1", "above 0.005|above 0.02"),
+            (0.0, "above 80", "above 0.8"),
+        ] {
+            for (limits, expected) in [(in_percent, true), (as_fraction, false)] {
+                for words in limits.split('|') {
+                    let limit: NumberLimit = format!("fill {words}").parse().unwrap();
+                    assert_eq!(limit.seems_in_percent(largest), expected, "{words} beside {largest}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn a_level_in_percent_becomes_an_exact_fraction() {
+        let fraction = |level| format!("fill above {level}").parse::<NumberLimit>().unwrap().as_fraction().level;
+        assert_eq!(["80", "1.1", "-5", "1e2"].map(fraction), ["0.8", "0.011", "-0.05", "1"]);
     }
 
     #[test]

@@ -29,6 +29,8 @@ pub struct LastList {
     pub reader: Option<u32>,
     /// In a feed of changes: another version has read the items from before this time.
     pub reader_since_ms: Option<i64>,
+    /// Whether [`ListReading::percentages`] were looked for; false up to release 0.2.6.
+    pub knows_percentages: bool,
 }
 
 impl LastList {
@@ -46,6 +48,7 @@ impl LastList {
                 if let Some((numbers, earlier)) = reading.numbers.as_mut().zip(before.numbers.as_ref()) {
                     numbers.add_earlier(earlier);
                 }
+                reading.percentages.merge(&before.percentages);
                 reading.headings = before.headings.clone().into_iter().chain(reading.headings).collect();
                 reading.inferred = before.inferred.clone().into_iter().chain(reading.inferred).collect();
             }
@@ -58,6 +61,7 @@ impl LastList {
             sha256: Some(list.sha256.clone()),
             reader: None,
             reader_since_ms: None,
+            knows_percentages: true,
         }
     }
 

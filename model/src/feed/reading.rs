@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::{ColumnRole, ExportCells, outline::ListOutline};
-use crate::number::NumberColumns;
+use crate::{alert::Percentages, number::NumberColumns};
 
 /// The choices that were made for a whole list. The database stores this as JSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,6 +32,9 @@ pub struct ListReading {
     /// How exports write these columns; none up to release 0.2.5. See [`ListReading::export_cells()`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub export_cells: Option<ExportCells>,
+    /// The fields that a workbook shows as percentages, on any of its sheets.
+    #[serde(skip_serializing_if = "Percentages::is_empty")]
+    pub percentages: Percentages,
     /// The headings of all columns, if rows come and go. A list without rows must have them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub all_headings: Vec<String>,

@@ -34,8 +34,10 @@ pub(crate) struct Cell {
     pub(crate) label: Option<Arc<str>>,
     /// The decimal places that its format shows. The text has all of them: see [`Self::rounded`].
     pub(crate) places: Option<u8>,
-    /// Whether its format shows it as a percentage. The text of 15 % is `0.15`.
+    /// Whether its format shows it with a percent sign.
     pub(crate) is_percent: bool,
+    /// Whether that format shows a hundred times its number, as is usual: the text of 15 % is then `0.15`.
+    pub(crate) is_fraction: bool,
     /// Whether it is a formula whose result the file lacks. Its text is then [`NO_RESULT`].
     pub(crate) lacks_result: bool,
     /// Whether all of its text is struck out. If only a part is, the text lacks that part.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use symphony_model::{
+    alert::Percentages,
     feed::{ColumnRole, ListReport},
     text::with_separators,
 };
@@ -38,6 +39,7 @@ pub(crate) struct Remarks {
     warnings: Vec<String>,
     notes: Vec<String>,
     rows: BTreeMap<Doubt, AffectedRows>,
+    pub(crate) percentages: Percentages,
 }
 
 /// The rows that have one doubt.
@@ -124,6 +126,8 @@ impl Remarks {
     /// Adds the warnings and notes to a report. They name their `sheet` if one is given.
     pub(crate) fn report(self, sheet: Option<&str>, report: &mut ListReport) {
         if let Some(reading) = &mut report.reading {
+            reading.percentages.merge(&self.percentages);
+
             let serious = self.rows.keys().filter(|doubt| doubt.is_serious()).map(|doubt| doubt.sentence().to_owned());
             add_new(&mut reading.doubts, self.warnings.iter().cloned().chain(serious));
 

@@ -123,3 +123,21 @@ fn a_duration_or_a_time_of_day_is_no_date() {
         assert_eq!(only_sheet(&excel_xml(&style, &row))[&(1, 0)], expected);
     }
 }
+
+#[test]
+fn a_column_has_percentages_if_its_format_shows_a_hundred_times_the_number() {
+    for (heading, code, expected) in [
+        ("Fill", "0%", Some(0.95)),
+        ("Fill", "0.0 %;[Red]-0.0 %", Some(0.95)),
+        ("Stock", "0%", Some(0.95)),
+        ("Fill", r#"0.00"%""#, None),
+        ("Fill", r"0.00\%", None),
+        ("Fill", "0.00", None),
+    ] {
+        let field = heading.to_lowercase();
+        let settings = r#"{"name": "acme", "columns": {"price": ""}}"#;
+        let file = list(heading, code, "0.95").into();
+        let (report, _) = symphony_feed::check(file, &serde_json::from_str(settings).unwrap(), Scope::Whole);
+        assert_eq!(report.reading.unwrap().percentages.largest(&field), expected, "{heading} {code}");
+    }
+}

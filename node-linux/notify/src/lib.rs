@@ -31,7 +31,7 @@ use symphony_config::Config;
 use symphony_model::alert::Rule;
 
 pub use self::{
-    limit_notices::{MUTED_LIMIT_REMEDY, describe_muted_limit},
+    limit_notices::{describe_muted_limit, muted_limit_remedy},
     line::Line,
     list_notices::{describe_list_state, list_page},
     notices::Notices,

@@ -1,6 +1,6 @@
-//! The wording of a limit that cannot judge a value, for its mail and the Problems page.
+//! The wording of a muted limit, for its mail and the Problems page.
 
-use symphony_model::alert::{MutedLimit, Notice};
+use symphony_model::alert::{MutedCause, MutedLimit, Notice};
 
 use crate::{
     Notices,
@@ -8,30 +8,75 @@ use crate::{
     many,
 };
 
-/// What the user can do about a muted limit.
-pub const MUTED_LIMIT_REMEDY: &str = "Such a value raises no alert, so check it yourself. Let the source send a number without a \
-                                      unit, or nothing. If a list has numbers such as 1.250, set its decimal separator.";
-
 /// Most limits that a mail names.
 const LIMITS_MAX: usize = 20;
 
-/// Returns which values a limit cannot judge, in a sentence.
-pub fn describe_muted_limit(MutedLimit { limit, items, title, value, .. }: &MutedLimit) -> String {
-    let others =
-        if *items > 1 { format!(", nor the value of {}", many(items - 1, "other item")) } else { String::new() };
-    format!("The limit “{limit}” cannot judge the value “{value}” of “{title}”{others}.")
+/// Returns why a limit is muted.
+pub fn describe_muted_limit(MutedLimit { limit, cause, site, items, title, value, .. }: &MutedLimit) -> String {
+    let field = &limit.field;
+    let of_site = site.as_ref().map(|site| format!(" of “{site}”")).unwrap_or_default();
+    match cause {
+        MutedCause::Unreadable => {
+            let others = match items {
+                0 | 1 => String::new(),
+                _ => format!(", nor the value of {}", many(items - 1, "other item")),
+            };
+            format!("The limit “{limit}” cannot judge the value “{value}” of “{title}”{others}.")
+        }
+        MutedCause::NoValue => {
+            format!(
+                "The limit “{limit}” cannot fire, because none of the rule's items{of_site} has a value in “{field}”."
+            )
+        }
+        MutedCause::Percentages => format!(
+            "The column “{field}”{of_site} holds percentages, which a workbook stores as fractions: 95 % is 0.95. The \
+             limit “{limit}” is compared with these, and the largest is {value}."
+        ),
+    }
+}
+
+/// Returns what the user can do about a muted limit.
+pub fn muted_limit_remedy(muted: &MutedLimit) -> String {
+    match muted.cause {
+        MutedCause::Unreadable => {
+            "Such a value raises no alert, so check it yourself. Let the source send a number without a unit, or nothing. If a \
+             list has numbers such as 1.250, set its decimal separator."
+                .to_owned()
+        }
+        MutedCause::NoValue => {
+            "Check whether the source has renamed, dropped or emptied the field. The page of an item shows its fields, and a \
+             nested one is written as in payment.state. After you correct the limit, look for items that are already beyond it."
+                .to_owned()
+        }
+        MutedCause::Percentages => format!(
+            "If you mean {} %, write “{}”. Then look for rows that are already beyond it.",
+            muted.limit.words(),
+            muted.limit.as_fraction()
+        ),
+    }
 }
 
 impl Notices {
     /// Returns the notice about limits that are newly muted.
     pub fn muted_limits(&self, limits: &[MutedLimit]) -> Notice {
         let subject = match limits {
-            [muted] => format!("The rule “{}” cannot judge a value", muted.rule),
+            [MutedLimit { rule, cause, .. }] => match cause {
+                MutedCause::Unreadable => format!("The rule “{rule}” cannot judge a value"),
+                MutedCause::NoValue => format!("The rule “{rule}” has no value to judge"),
+                MutedCause::Percentages => format!("The rule “{rule}” may misjudge percentages"),
+            },
             _ => format!("{} cannot judge their values", many(limits.len() as u64, "limit")),
         };
-        let describe = |muted: &MutedLimit| format!("Rule “{}”: {}", muted.rule, describe_muted_limit(muted));
-        let mut paragraphs: Vec<_> = limits.iter().take(LIMITS_MAX).map(describe).collect();
-        paragraphs.push(MUTED_LIMIT_REMEDY.to_owned());
+        let mut paragraphs = Vec::new();
+        let mut remedies = Vec::new();
+        for muted in limits.iter().take(LIMITS_MAX) {
+            paragraphs.push(format!("Rule “{}”: {}", muted.rule, describe_muted_limit(muted)));
+            let remedy = muted_limit_remedy(muted);
+            if !remedies.contains(&remedy) {
+                remedies.push(remedy);
+            }
+        }
+        paragraphs.extend(remedies);
 
         let notes = vec![Note { text: String::new(), label: "Problems", url: self.link("/app/problems") }];
         let reason = "Symphony sends this once. The Problems page shows it for as long as it lasts.".to_owned();

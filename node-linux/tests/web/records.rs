@@ -95,18 +95,16 @@ async fn an_ambiguous_column_is_a_problem_until_the_setting_gives_charts_and_exp
 async fn a_rule_that_cannot_fire_is_refused_or_a_problem_until_it_can() {
     let leader = leader_with(&[json!({"air": {"mode": "auto"}})]).await;
     assert_eq!(put_rule(&leader, &json!({"limits": ["air.heat > 30"]})).await, 422);
-    for (rule, lacking) in [
-        (json!({"site": "own", "price_fell": 0}), "a price"),
-        (json!({"changed": ["air.mood"]}), "air.mood"),
-        (json!({"site": "own", "limits": ["air.heat above 30"]}), "air.heat"),
-    ] {
+    for (rule, lacking) in
+        [(json!({"site": "own", "price_fell": 0}), "a price"), (json!({"changed": ["air.mood"]}), "air.mood")]
+    {
         assert!(put_rule(&leader, &rule).await < 300, "{rule}");
         let causes = causes_about_rules(&leader).await;
         assert!(matches!(causes.as_slice(), [cause] if cause.contains(lacking)), "{causes:?}");
     }
 
-    // The only item with the number is not among the latest.
-    post(&leader, &[entry("own", "a", 2, &json!({"air": {"heat": 20}}))]).await;
+    // The only item with the field is not among the latest.
+    post(&leader, &[entry("own", "a", 2, &json!({"air": {"mood": "calm"}}))]).await;
     post(&leader, &Vec::from_iter((0..100).map(|id| entry("own", &format!("b{id}"), 1, &json!({}))))).await;
     assert_eq!(causes_about_rules(&leader).await, [""; 0]);
 }
@@ -124,6 +122,28 @@ async fn a_value_that_a_limit_cannot_judge_is_a_problem_until_it_is_replaced() {
     let token = leader.database.leader().await.unwrap().unwrap().token;
     let mails = leader.database.claim_mails(&token, 100, Duration::from_secs(3600)).await.unwrap();
     assert_eq!(mails.iter().filter(|claimed| claimed.mail.key.starts_with("muted-")).count(), 1);
+}
+
+#[tokio::test]
+async fn a_source_that_renames_the_field_of_a_limit_is_a_problem_until_the_field_is_back() {
+    let leader = leader_with(&[json!({"heat": 20})]).await;
+    post(&leader, &[entry("other", "b", 1, &json!({"heat": 20})), entry("shop", "c", 1, &json!({}))]).await;
+    put_rule(&leader, &json!({"limits": ["heat above 30"]})).await;
+
+    post(&leader, &[entry("own", "a", 2, &json!({"temperature": 35}))]).await;
+    until("the problem", async || !causes_about_rules(&leader).await.is_empty()).await;
+    let causes = causes_about_rules(&leader).await;
+    assert!(matches!(causes.as_slice(), [cause] if cause.contains("“own”")), "{causes:?}");
+
+    let token = leader.database.leader().await.unwrap().unwrap().token;
+    until("the notice", async || {
+        let mails = leader.database.claim_mails(&token, 100, Duration::from_secs(3600)).await.unwrap();
+        mails.iter().any(|claimed| claimed.mail.key.starts_with("muted-"))
+    })
+    .await;
+
+    post(&leader, &[entry("own", "a", 3, &json!({"heat": 20}))]).await;
+    until("the end of the problem", async || causes_about_rules(&leader).await.is_empty()).await;
 }
 
 #[tokio::test]

@@ -83,7 +83,7 @@ async fn read_stored(web: &WebState) -> Result<Vec<ProblemEntry>, DatabaseError>
     entries.extend(sources::ambiguous_columns(&defined, &numbers));
     entries.extend(sources::shared_ids(&web.database).await?);
     entries.extend(alerts::rules(&web.database, &defined).await?);
-    entries.extend(silent_rules::read(web, &defined, &numbers).await?);
+    entries.extend(silent_rules::read(web, &defined).await?);
     entries.extend(storage::dead(web).await?);
     Ok(entries)
 }

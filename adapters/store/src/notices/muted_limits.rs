@@ -1,7 +1,11 @@
-//! Remembers the limits that cannot judge a value, and adds the notice about new ones.
+//! Remembers the muted limits, and adds the notice about new ones.
 
+use std::collections::HashMap;
+
+use serde::Deserialize;
 use symphony_model::{
-    alert::{MutedLimit, MutedLimits, MutedSearch, Notice},
+    alert::{LimitSources, MutedLimit, MutedLimits, MutedSearch, Notice, Percentages},
+    feed::LastList,
     notice::Subject,
     records::Token,
 };
@@ -13,6 +17,13 @@ use crate::preferences;
 use crate::store::Store;
 
 const PREFERENCE: &str = "muted_limits";
+const SOURCES_PREFERENCE: &str = "limit_sources";
+
+#[derive(Deserialize)]
+struct LastListRow {
+    feed: String,
+    list: LastList,
+}
 
 impl Store {
     /// Returns the result of the leader's last search for muted limits.
@@ -20,29 +31,41 @@ impl Store {
         Ok(self.preference(PREFERENCE).await?.unwrap_or_default())
     }
 
-    /// Stores the result of a search. The limits that are news share one `notice`.
+    /// Returns the sources in which the searches have found values.
+    pub async fn limit_sources(&self) -> Result<LimitSources, DatabaseError> {
+        Ok(self.preference(SOURCES_PREFERENCE).await?.unwrap_or_default())
+    }
+
+    /// Returns the percentages of each feed, by its name.
+    pub async fn percentages(&self) -> Result<HashMap<String, Percentages>, DatabaseError> {
+        let rows: Vec<LastListRow> = self.read("SELECT feed, list FROM last_lists", &[]).await?.all()?;
+        Ok(rows.into_iter().map(|row| (row.feed, row.list.reading.percentages)).collect())
+    }
+
+    /// Stores the result of a search, and returns what is then stored. The limits that are news share one `notice`.
     pub async fn note_muted_limits(
         &self,
         token: &Token,
-        search: MutedSearch,
+        search: &MutedSearch,
         notice: impl FnOnce(&[MutedLimit]) -> Notice,
-    ) -> Result<(), DatabaseError> {
+    ) -> Result<MutedLimits, DatabaseError> {
         let stored = self.muted_limits().await?;
         let now_ms = self.now_ms().await?;
         let mut muted = stored.clone();
         let news = muted.update(search, now_ms);
         // Most searches find the same. A write would end the rest of the store.
-        if muted == stored {
-            return Ok(());
+        if muted == stored && search.sources == self.limit_sources().await? {
+            return Ok(muted);
         }
 
         let mut write = self.write(token).await?;
         preferences::set(&mut write, PREFERENCE, &muted).await?;
+        preferences::set(&mut write, SOURCES_PREFERENCE, &search.sources).await?;
         if !news.is_empty() {
             let subject = Subject::MutedLimits;
             let receivers = receivers::usual(&mut write, subject.kind()).await?;
             lifecycle::begin(&mut write, &subject, now_ms, &notice(&news), &receivers).await?;
         }
-        write.commit().await
+        write.commit().await.map(|()| muted)
     }
 }

@@ -1,9 +1,8 @@
-//! Searches the present items for values that the limits of rules cannot judge.
+//! Searches the present items for the limits of rules that cannot do their work.
 //!
-//! It reads the items and not their changes, so it also finds a value that is older than its rule.
-//!
-//! For example, a rule has the limit `temperature above 30`, and an item has a text in that field that is no number. The
-//! limit is then *muted*: it cannot fire for that item.
+//! For example, a rule has the limit `temperature above 30`, and an item has a text in that field, or no item has the
+//! field. The limit is then *muted*. The search reads the items and not only their changes, so it also finds a cause that
+//! is older than the rule.
 
 use std::{
     collections::{BTreeSet, HashMap},
@@ -11,8 +10,8 @@ use std::{
 };
 
 use symphony_model::{
-    alert::{MutedSearch, Rule},
-    change::ChangeQuery,
+    alert::{LimitSearch, MutedSearch, Percentages, Rule},
+    change::{Change, ChangeQuery},
     listing::ItemSelection,
     number::NumberColumns,
     records::Token,
@@ -32,6 +31,12 @@ const PAUSE_FACTOR: u32 = 30;
 /// Longest pause. A search may have been slow only because the database was away.
 const PAUSE_MAX: Duration = Duration::from_secs(600);
 
+/// Most changes that a search reads, to learn of values that have come and gone since the search before.
+const RECENT_CHANGES_MAX: u32 = 200;
+
+/// Greatest age of those changes. A new rule expects no value from a source that has lost it long ago.
+const RECENT_MS: i64 = 60_000;
+
 /// What the result of a search depends on.
 #[derive(Default, PartialEq)]
 struct Inputs {
@@ -42,6 +47,8 @@ struct Inputs {
     sites: HashMap<Option<String>, Option<i64>>,
     /// The columns of each feed.
     columns: HashMap<String, NumberColumns>,
+    /// The percentages of each feed.
+    percentages: HashMap<String, Percentages>,
 }
 
 /// Runs while this node leads, until dropped.
@@ -66,15 +73,16 @@ async fn cycle(web: &WebState, token: &Token, searched: &mut Inputs) -> Result<D
     }
 
     let begun = Instant::now();
-    let found = search(database, &inputs).await?;
+    let found = search(web, &inputs).await?;
     let duration = begun.elapsed();
 
     // A list stores its columns after its rows. Without them, a cell such as `1,250` would seem to be no number.
     let is_overtaken = !inputs.rules.is_empty()
         && (database.is_storing_list().await? || database.number_columns().await? != inputs.columns);
     if !is_overtaken {
-        database.note_muted_limits(token, found, |news| web.alerting.notices().muted_limits(news)).await?;
-        *searched = inputs;
+        let muted = database.note_muted_limits(token, &found, |news| web.alerting.notices().muted_limits(news)).await?;
+        // Without inputs, the next cycle searches again.
+        *searched = if muted.awaits_confirmation() { Inputs::default() } else { inputs };
     }
     Ok(duration)
 }
@@ -94,22 +102,40 @@ async fn read_inputs(web: &WebState, token: &Token) -> Result<Inputs, DatabaseEr
         inputs.sites.insert(site, latest.rows.first().map(|change| change.id));
     }
     inputs.columns = web.database.number_columns().await?;
+    inputs.percentages = web.database.percentages().await?;
     Ok(inputs)
 }
 
-async fn search(database: &Store, inputs: &Inputs) -> Result<MutedSearch, DatabaseError> {
-    let mut found = MutedSearch::default();
+async fn search(web: &WebState, inputs: &Inputs) -> Result<MutedSearch, DatabaseError> {
+    let database = &web.database;
+    let mut searches: Vec<_> = inputs.rules.iter().flat_map(LimitSearch::for_rule).collect();
     for site in inputs.sites.keys() {
-        let rules: Vec<_> = inputs.rules.iter().filter(|rule| rule.site == *site).collect();
+        let mut of_site: Vec<_> = searches.iter_mut().filter(|search| search.rule.site == *site).collect();
         let selection = ItemSelection { site: site.clone(), hide_gone: true, ..ItemSelection::default() };
 
         let mut scan = database.scan_items_by_id(&selection)?;
         while let Some(rows) = scan.next().await? {
             for item in rows.iter().map(|row| &row.stored.item) {
                 let columns = inputs.columns.get(&item.site).unwrap_or(NumberColumns::NONE);
-                rules.iter().for_each(|rule| found.examine(rule, item, columns));
+                of_site.iter_mut().for_each(|search| search.examine(item, columns));
+            }
+        }
+
+        if site.is_none() {
+            for change in recent_changes(database).await? {
+                of_site.iter_mut().for_each(|search| search.examine_change(&change));
             }
         }
     }
-    Ok(found)
+
+    let known = database.limit_sources().await?;
+    let defined = web.definitions.current().await?;
+    Ok(MutedSearch::new(&searches, &known, &inputs.percentages, |site| defined.product(site).is_some()))
+}
+
+async fn recent_changes(database: &Store) -> Result<Vec<Change>, DatabaseError> {
+    let since_ms = database.now_ms().await? - RECENT_MS;
+    let query = ChangeQuery { limit: Some(RECENT_CHANGES_MAX), ..ChangeQuery::default() };
+    let latest = with_heavy_permit(|| database.latest_changes(&query)).await?;
+    Ok(latest.rows.into_iter().filter(|change| change.stored_at_ms >= since_ms).collect())
 }

@@ -8,6 +8,7 @@ mod former;
 mod import;
 mod late;
 mod missing;
+mod percentages;
 mod steps;
 
 use std::{
@@ -126,6 +127,7 @@ async fn find_lists(
             for feed in feeds.active() {
                 database.resume_feed(token, feed).await?;
                 database.renew_price_lists(token, feed).await?;
+                percentages::complete(database, token, feed).await?;
             }
             search.insert(Search {
                 token: token.clone(),

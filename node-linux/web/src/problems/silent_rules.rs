@@ -1,8 +1,8 @@
-//! Finds rules that cannot fire, because the stored items lack a field, a number or a price that they need, or have a
-//! value that a limit cannot judge.
+//! Finds rules that cannot fire, because the stored items lack a field or a price that they need. It also lists the
+//! muted limits, which the leader has found.
 //!
-//! A *need* is something that at least one item must have for a rule to fire. A rule with a limit on `weight` needs a
-//! number in the field `weight`. If the site calls that field `mass`, the need is *unmet*, and the rule is a problem.
+//! A *need* is something that at least one item must have for a rule to fire. A rule for changes of `weight` needs the
+//! field `weight`. If the site calls that field `mass`, the need is *unmet*, and the rule is a problem.
 //!
 //! Each time the problems are listed, a need is checked by a *search* in the database:
 //!
@@ -19,9 +19,8 @@ use symphony_model::{
     alert::{MutedLimit, Need, Rule},
     item::{kind::price_field, nested},
     listing::{ItemSelection, ItemSort, ListedItem},
-    number::NumberColumns,
 };
-use symphony_notify::{MUTED_LIMIT_REMEDY, describe_muted_limit, encoded};
+use symphony_notify::{describe_muted_limit, encoded, muted_limit_remedy};
 use symphony_store::{DatabaseError, Store};
 use tokio::{sync::watch, time::Instant};
 
@@ -41,26 +40,19 @@ const SEARCHES_PER_LISTING_MAX: usize = 100;
 /// A need among the items of one site, or of all.
 type SiteNeed = (Option<String>, Need);
 
-/// The columns with numbers of each feed.
-type FeedNumbers = HashMap<String, NumberColumns>;
-
 /// The needs that an item has met lately, with the time of the search. Clones share them.
 #[derive(Clone, Default)]
 pub(crate) struct MetNeeds(watch::Sender<HashMap<SiteNeed, Instant>>);
 
 /// Returns the active rules that cannot fire, and the sites whose prices no rule can see.
-pub(super) async fn read(
-    web: &WebState,
-    defined: &Defined,
-    numbers: &FeedNumbers,
-) -> Result<Vec<ProblemEntry>, DatabaseError> {
+pub(super) async fn read(web: &WebState, defined: &Defined) -> Result<Vec<ProblemEntry>, DatabaseError> {
     web.met_needs.0.send_modify(|met| met.retain(|_, at| at.elapsed() < MET_NEED_CACHE_TIME));
-    let mut searches = Searches { web, numbers, unmet: Vec::new(), count: 0 };
+    let mut searches = Searches { web, unmet: Vec::new(), count: 0 };
 
     let muted = web.database.muted_limits().await?;
     let is_of_rule =
         |muted: &MutedLimit, rule: &Rule| muted.rule == rule.recipients.rule && rule.limits.contains(&muted.limit);
-    // The leader has stored the limits that cannot judge a value. Leave out those that their rule no longer has.
+    // The leader has stored the muted limits. Leave out those that their rule no longer has.
     let current = muted.present().filter(|muted| defined.rules.iter().any(|rule| is_of_rule(muted, rule)));
     let mut entries: Vec<_> = current.map(muted_entry).collect();
 
@@ -69,10 +61,7 @@ pub(super) async fn read(
     let rules: Vec<_> = defined.rules.iter().filter(|rule| !is_of_product(rule)).collect();
     for rule in &rules {
         for group in rule.needs() {
-            // A limit that has an entry above needs no second one.
-            let is_listed =
-                |muted: &MutedLimit| is_of_rule(muted, rule) && group == [Need::Number(muted.limit.field.clone())];
-            if !muted.present().any(is_listed) && searches.are_all_unmet(rule, &group).await? {
+            if searches.are_all_unmet(rule, &group).await? {
                 entries.push(rule_entry(rule, &group));
                 break;
             }
@@ -87,7 +76,6 @@ pub(super) async fn read(
 /// The searches for one listing of the problems.
 struct Searches<'a> {
     web: &'a WebState,
-    numbers: &'a FeedNumbers,
     unmet: Vec<SiteNeed>,
     count: usize,
 }
@@ -112,7 +100,7 @@ impl Searches<'_> {
 
         self.count += 1;
         let (site, need) = &key;
-        let evidence = Box::pin(search(&self.web.database, self.numbers, site.as_deref(), need)).await?;
+        let evidence = Box::pin(search(&self.web.database, site.as_deref(), need)).await?;
         match evidence {
             Evidence::Met => self.web.met_needs.0.send_modify(|met| met.extend([(key, Instant::now())])),
             Evidence::Unmet => self.unmet.push(key),
@@ -131,16 +119,8 @@ enum Evidence {
 }
 
 /// Looks at the latest items, and then at those that an index finds for the need.
-async fn search(
-    database: &Store,
-    numbers: &FeedNumbers,
-    site: Option<&str>,
-    need: &Need,
-) -> Result<Evidence, DatabaseError> {
-    let meets_need = |row: &ListedItem| {
-        let item = &row.stored.item;
-        need.is_met_by(item, numbers.get(&item.site).unwrap_or(NumberColumns::NONE))
-    };
+async fn search(database: &Store, site: Option<&str>, need: &Need) -> Result<Evidence, DatabaseError> {
+    let meets_need = |row: &ListedItem| need.is_met_by(&row.stored.item);
     let all = ItemSelection { site: site.map(str::to_owned), ..ItemSelection::default() };
     let latest = database.items(&all, None, SAMPLE_LEN).await?.rows;
     if latest.is_empty() {
@@ -151,7 +131,7 @@ async fn search(
     }
 
     let selections = match need {
-        Need::Field(path) | Need::Number(path) => nested::splits(path)
+        Need::Field(path) => nested::splits(path)
             .map(|(name, _)| ItemSelection { field: Some(name.to_owned()), ..all.clone() })
             .collect(),
         // Items are sorted by currency first, so the two orders find items of the first and of the last currency.
@@ -179,7 +159,7 @@ fn muted_entry(muted: &MutedLimit) -> ProblemEntry {
         kind: ProblemKind::Rule,
         title: format!("Rule “{}”", muted.rule),
         cause: describe_muted_limit(muted),
-        remedy: MUTED_LIMIT_REMEDY.to_owned(),
+        remedy: muted_limit_remedy(muted),
         page: format!("/app/rules/{}", encoded(&muted.rule)),
         count: 1,
         since_ms: None,
@@ -190,7 +170,6 @@ fn muted_entry(muted: &MutedLimit) -> ProblemEntry {
 fn rule_entry(rule: &Rule, unmet: &[Need]) -> ProblemEntry {
     let words = |need: &Need| match need {
         Need::Field(path) => format!("the field “{path}”"),
-        Need::Number(path) => format!("a number in the field “{path}”"),
         Need::Price => "a price".to_owned(),
         Need::PriceIn(currency) => format!("a price in {currency}"),
         Need::Stock => "a field that tells the stock".to_owned(),
@@ -201,7 +180,7 @@ fn rule_entry(rule: &Rule, unmet: &[Need]) -> ProblemEntry {
         Some(Need::Price | Need::PriceIn(_)) => {
             " Among several amounts, only a field with the name price is the price."
         }
-        Some(Need::Field(_) | Need::Number(_)) => " A nested field is written as in payment.state.",
+        Some(Need::Field(_)) => " A nested field is written as in payment.state.",
         Some(Need::Stock) | None => "",
     };
     let name = &rule.recipients.rule;

@@ -34,7 +34,7 @@ pub(super) enum Epoch {
 impl Style {
     /// Returns the cell of a number.
     pub(super) fn number(&self, number: f64, epoch: Epoch) -> Cell {
-        let Format { sign, digits, places, is_percent, time, .. } = self.format;
+        let Format { sign, digits, places, is_percent, is_fraction, time, .. } = self.format;
         if let Some(text) = time.and_then(|time| duration(number, time).or_else(|| date(number, epoch))) {
             return self.text(&text);
         }
@@ -43,7 +43,17 @@ impl Style {
             text = format!("{text:0>digits$}", digits = usize::from(digits));
         }
         let label = self.format.label.clone();
-        Cell { text, is_number: true, sign, label, places, is_percent, is_struck: self.is_struck, ..Cell::default() }
+        Cell {
+            text,
+            is_number: true,
+            sign,
+            label,
+            places,
+            is_percent,
+            is_fraction,
+            is_struck: self.is_struck,
+            ..Cell::default()
+        }
     }
 
     /// Returns the cell of a date as ISO 8601 writes it.

@@ -20,6 +20,8 @@ pub(super) struct Format {
     pub(super) digits: u8,
     pub(super) places: Option<u8>,
     pub(super) is_percent: bool,
+    /// Whether it shows a hundred times the number. `0%` does, but `0"%"` only adds the sign.
+    pub(super) is_fraction: bool,
     pub(super) time: Option<TimeFormat>,
 }
 
@@ -75,13 +77,15 @@ impl Format {
         }
 
         let format = Self::from_shown_text(&section.shown);
-        let is_percent = format.is_percent || section.pattern.contains('%');
+        let is_fraction = section.pattern.contains('%');
+        let is_percent = format.is_percent || is_fraction;
         let positive = code.split(';').next().unwrap_or_default();
         let zeros = if positive.bytes().all(|byte| byte == b'0') { positive.len() } else { 0 };
         let format = Self {
             digits: u8::try_from(zeros).unwrap_or(u8::MAX).min(DIGITS_MAX),
             places: section.places().filter(|_| !is_percent),
             is_percent,
+            is_fraction,
             ..format
         };
         format.for_numbers(section.positives)

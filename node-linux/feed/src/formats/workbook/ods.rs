@@ -190,7 +190,8 @@ impl OdsSheet<'_, '_> {
             let currency = tag.get("currency").and_then(|code| code.parse().ok()).map(Sign::from_currency);
             style.format.sign = currency.or(style.format.sign);
         }
-        style.format.is_percent |= kind.as_deref() == Some("percentage");
+        style.format.is_fraction = kind.as_deref() == Some("percentage");
+        style.format.is_percent |= style.format.is_fraction;
 
         let value = match kind.as_deref() {
             // LibreOffice gives these the type of a number.
