@@ -1,6 +1,10 @@
-//! Secrets in the configuration.
+//! Secrets in the configuration, and in URLs.
+
+mod redacted;
 
 use serde::{Deserialize, Serialize, Serializer};
+
+pub use self::redacted::{Redacted, without_accounts};
 
 /// The text that is shown in place of a secret.
 pub const PLACEHOLDER: &str = "[secret]";

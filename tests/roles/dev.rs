@@ -283,7 +283,12 @@ async fn a_second_signal_does_not_wait_for_what_is_in_flight() {
 #[test]
 fn the_most_talkative_log_shows_no_secret() {
     let folder = tempfile::tempdir().unwrap();
-    let mut pass = start(folder.path(), "once", &["--once", "--set", "log.filter=trace", "--set", "shop.products=20"]);
+    // The feed's server hangs up on each request, so the request is logged, retried and given up.
+    let supplier = TcpListener::bind("127.0.0.1:0").unwrap();
+    let feeds = format!("feeds=[{{name='acme',url='http://{}/list?key=hush'}}]", supplier.local_addr().unwrap());
+    std::thread::spawn(move || supplier.incoming().for_each(drop));
+    let settings = ["--once", "--set", "log.filter=trace", "--set", "shop.products=20", "--set", &feeds];
+    let mut pass = start(folder.path(), "once", &settings);
     pass.succeed();
     let data = folder.path().join("data");
     let token = fs::read_to_string(data.join("api.token")).unwrap();
@@ -291,7 +296,8 @@ fn the_most_talkative_log_shows_no_secret() {
     let key = keys.split_whitespace().find(|word| word.len() == 64).unwrap();
     let log = pass.log();
     assert!(log.contains("DEBUG"), "{log}");
-    let shown = [lines_with(&log, &token), lines_with(&log, key)].concat();
+    let shown = [lines_with(&log, &token), lines_with(&log, key), lines_with(&log, "hush")].concat();
+    assert!(log.contains("/list?[secret]"), "{log}");
     // The test does not know the FTP password, so it looks for the command that carries it.
     let logins = log.lines().filter(|line| line.contains("PASS "));
     let shown: Vec<_> = shown.into_iter().chain(logins).collect();

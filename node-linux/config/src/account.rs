@@ -2,27 +2,10 @@
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use percent_encoding::percent_decode_str;
-use symphony_model::secret::PLACEHOLDER;
+pub use symphony_model::secret::without_accounts;
 use url::Url;
 
 use crate::Site;
-
-/// Returns a text with the placeholder for the account of each URL in it.
-pub fn without_accounts(text: &str) -> String {
-    let mut parts = text.split("://");
-    let mut hidden = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let word = part.split(|char: char| char.is_whitespace() || char == '"').next().unwrap_or_default();
-        let authority = word.split(['/', '?', '#']).next().unwrap_or_default();
-        // A password may have a slash that nobody has encoded, as in `user:pa/ss@host`. The authority then seems to be
-        // `user:pa`. That shows, because what follows its colon is no port.
-        let is_cut =
-            authority.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_err() && !port.contains(']'));
-        let rest = authority.rfind('@').or(word.rfind('@').filter(|_| is_cut)).and_then(|at| part.get(at..));
-        hidden.extend(["://", rest.map_or("", |_| PLACEHOLDER), rest.unwrap_or(part)]);
-    }
-    hidden
-}
 
 impl Site {
     /// Moves the account in `start` into the header `Authorization` (RFC 7617). Returns a warning if it cannot be sent,

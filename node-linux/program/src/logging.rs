@@ -9,6 +9,7 @@ use std::{
 };
 
 use symphony_config::{Log, LogFormat};
+use symphony_model::secret::Redacted;
 use symphony_protocols::direction::escape_marks;
 use thiserror::Error;
 use tracing_subscriber::{
@@ -82,12 +83,14 @@ fn start(log: &Log, queue: Option<LogQueue>) -> Result<(), LoggingError> {
     Ok(())
 }
 
-/// Standard error, without direction marks. Each write is a whole event.
+/// Standard error, without direction marks and without the secrets of URLs. Each write is a whole event.
+///
+/// Every line passes here, so that also holds for libraries, and for errors that quote a URL.
 struct EscapedStderr(Option<LogQueue>);
 
 impl Write for EscapedStderr {
     fn write(&mut self, event: &[u8]) -> io::Result<usize> {
-        let line = escape_marks(&String::from_utf8_lossy(event)).to_string();
+        let line = Redacted(escape_marks(&String::from_utf8_lossy(event))).to_string();
         match &self.0 {
             Some(queue) => queue.push(line),
             None => io::stderr().write_all(line.as_bytes())?,

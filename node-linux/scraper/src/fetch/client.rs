@@ -25,6 +25,7 @@ use reqwest::{
     },
 };
 use symphony_config::{self as config, Site};
+use symphony_model::secret::Redacted;
 use symphony_protocols::{backoff::Backoff, tls::Tls, unix_time::now_ms};
 use url::Url;
 
@@ -278,7 +279,7 @@ impl Fetcher {
                 break Err(GaveUp::Failed(failure));
             }
             retries += 1;
-            tracing::debug!(%url, reason = failure.reason, retries, "trying again");
+            tracing::debug!(url = %Redacted(url), reason = failure.reason, retries, "trying again");
             if failure.retry_after.is_none() {
                 tokio::time::sleep(backoff.next_wait()).await;
             }

@@ -12,9 +12,12 @@ use std::{
 };
 
 use symphony_config::Site;
-use symphony_model::run::{
-    UnreadPage,
-    product::{Failure, ProblemCause},
+use symphony_model::{
+    run::{
+        UnreadPage,
+        product::{Failure, ProblemCause},
+    },
+    secret::Redacted,
 };
 use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
@@ -293,7 +296,7 @@ impl<'a> Crawl<'a> {
             if let Err(reason) = self.gate.check(&self.context.fetcher, &target.url, &mut self.statistics).await {
                 self.frontier.pop();
                 self.statistics.pages_disallowed += 1;
-                tracing::debug!(url = %target.url, "robots.txt keeps us out");
+                tracing::debug!(url = %Redacted(&target.url), "robots.txt keeps us out");
                 self.first_error.get_or_insert_with(|| Failure::new(ProblemCause::Failed, &reason));
                 self.miss(&target, &reason);
             } else if target.hops == 0 && self.pages_started >= self.limits.pages_max {
@@ -407,7 +410,7 @@ impl<'a> Crawl<'a> {
         if target.via == Via::Start {
             self.miss(target, reason);
         } else {
-            tracing::warn!(url = %target.url, reason, "page given up");
+            tracing::warn!(url = %Redacted(&target.url), reason, "page given up");
             self.findings.warn(format!("a page cannot be read: {reason}"), &target.url);
         }
     }

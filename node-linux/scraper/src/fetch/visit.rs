@@ -8,6 +8,7 @@ use std::{
     sync::Arc,
 };
 
+use symphony_model::secret::Redacted;
 use symphony_protocols::{task, unix_time::now_ms};
 use url::Url;
 
@@ -349,7 +350,7 @@ fn is_cached_already(context: &VisitContext, target: &Target, known: Known, page
 /// Writes a page to the cache, and returns its content. Blocks.
 fn write_to_cache(context: &VisitContext, target: &Target, page: CachedPage) -> PageContent {
     if let Some(Err(error)) = context.cache.as_ref().map(|cache| cache.store(target.page_id, &page)) {
-        tracing::warn!(url = %target.url, %error, "the page is not remembered and will be fetched again");
+        tracing::warn!(url = %Redacted(&target.url), %error, "the page is not remembered and will be fetched again");
     }
     page.content
 }

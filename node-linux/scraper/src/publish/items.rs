@@ -11,7 +11,7 @@ use std::{
 use bytes::Bytes;
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use serde::Serialize;
-use symphony_model::{change::reading::ItemReading, item::Item};
+use symphony_model::{change::reading::ItemReading, item::Item, secret::Redacted};
 use symphony_protocols::{
     backoff::Backoff,
     broker::{Broker, BrokerError, Message},
@@ -157,7 +157,7 @@ impl Publisher<'_> {
                         Accepted::Queued => Ok(now_ms()),
                         Accepted::DeadLetter(fault) => {
                             let Item { id: item, url, .. } = &publication.item;
-                            tracing::error!(item, url, fault, "this item is a dead letter: no queue takes it");
+                            tracing::error!(item, url = %Redacted(url), fault, "this item is a dead letter: no queue takes it");
                             Err(fault.into())
                         }
                     };

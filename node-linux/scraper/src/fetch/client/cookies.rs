@@ -7,6 +7,7 @@ use std::{
 
 use cookie_store::CookieStore;
 use reqwest::header::{HeaderMap, HeaderValue, SET_COOKIE};
+use symphony_model::secret::Redacted;
 use url::Url;
 
 /// Longest cookie, in bytes (RFC 6265, 6.1).
@@ -47,7 +48,7 @@ impl Cookies {
                 store.clear();
             }
             if let Err(error) = store.parse(&String::from_utf8_lossy(line.as_bytes()), url) {
-                tracing::debug!(%url, %error, "a cookie is ignored");
+                tracing::debug!(url = %Redacted(url), %error, "a cookie is ignored");
             }
         }
         let mut after: Vec<String> = all(&store);

@@ -1,6 +1,6 @@
 //! Records the outcome of each visit: counts it, queues its links and redirects, and applies the limits on items.
 
-use symphony_model::run::product::ProblemCause;
+use symphony_model::{run::product::ProblemCause, secret::Redacted};
 use url::Url;
 
 use super::Crawl;
@@ -52,7 +52,7 @@ impl Crawl<'_> {
             }
             VisitOutcome::Missing(status) => {
                 self.statistics.pages_missing += 1;
-                tracing::debug!(url = %target.url, status, "missing page");
+                tracing::debug!(url = %Redacted(&target.url), status, "missing page");
                 self.frontier.record(target.page_id, PageStatus::Missing);
                 let reason = format!("missing ({status})");
                 if self.is_named_product(&target) {
@@ -68,7 +68,7 @@ impl Crawl<'_> {
             }
             VisitOutcome::NoPage(content_type) => {
                 self.statistics.pages_skipped += 1;
-                tracing::debug!(url = %target.url, content_type, "not HTML");
+                tracing::debug!(url = %Redacted(&target.url), content_type, "not HTML");
                 self.miss(&target, &format!("{content_type} is not HTML"));
             }
             VisitOutcome::Blocked(reason) => {

@@ -12,7 +12,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use symphony_feed::{CheckedList, StoredItems};
 use symphony_model::{
     change::FormerList,
-    feed::{EarlierLists, FeedMemory, LastList, ListFields, ListJudgement, ListReport, ListState, PriceList, judge},
+    feed::{
+        EarlierLists, FeedMemory, LastList, ListFields, ListJudgement, ListReport, ListState, PriceList, judge, link,
+    },
     records::Token,
 };
 use symphony_protocols::task;
@@ -193,7 +195,8 @@ fn log(list: &PriceList) {
     let PriceList { settings, path, state, effect, report, .. } = list;
     let feed = &settings.name;
     let state = state.name();
-    let refusal = &report.refusal;
+    // A refusal may quote the answer to a link, and that may repeat its key.
+    let refusal = report.refusal.as_ref().filter(|_| !link::is_path_of_link(path));
     tracing::info!(
         feed,
         path,
