@@ -95,6 +95,7 @@ mod definitions {
 
 /// The runs of each site, and the summaries of their changes.
 mod sites {
+    mod findings;
     pub(crate) mod health;
     pub(crate) mod listed;
     mod overview;

@@ -145,6 +145,12 @@ impl LinkState {
 }
 
 impl FeedSettings {
+    /// Returns whether its requests carry a secret: a query, an account or a header.
+    pub fn has_secret(&self) -> bool {
+        let has_query = self.url.as_ref().is_some_and(|url| url.expose().contains('?'));
+        has_query || self.user.is_some() || !self.headers.is_empty()
+    }
+
     /// Returns the settings by which a list is read. They have no secrets.
     #[must_use]
     pub fn without_link(&self) -> Self {
@@ -169,6 +175,12 @@ pub fn upload_path(feed: &str, name: &str) -> String {
     let last = name.rsplit(['/', '\\']).next().unwrap_or_default();
     let name: String = last.chars().filter(|char| !char.is_control()).take(NAME_LEN_MAX).collect();
     format!("{UPLOAD_PREFIX}{feed}/{}", if name.is_empty() { "list" } else { &name })
+}
+
+/// Returns the path under which the preview of a link is stored. It names no feed.
+pub fn preview_path(url: &str, has_secret: bool) -> String {
+    // The file of a link whose feed is unknown needs a login.
+    if has_secret { format!("{PATH_PREFIX}/{}", file_name(url)) } else { upload_path("", &file_name(url)) }
 }
 
 /// Returns the last segment of the path of a URL, or else its host.

@@ -134,7 +134,7 @@ async fn admit(State(gate): State<Gate>, mut request: Request, next: Next) -> Re
     gate.exchange_token(&path, request.headers_mut()).await?;
     let reader = gate.identify(&mut request).await.map_err(|error| read_failed(&error))?;
     if reader == Reader::Stranger && !OPEN_PATHS.contains(&path.as_str()) {
-        return Ok(refuse(&request));
+        return Ok(refuse(request.method(), request.uri(), "this server is private"));
     }
 
     let mut response = reader.redact(&path, next.run(request).await).await;
@@ -216,7 +216,7 @@ impl Gate {
 }
 
 /// Returns whether a request has `api.token` or an authentic cookie.
-fn has_proof(bearer: &Bearer, headers: &HeaderMap) -> bool {
+pub fn has_proof(bearer: &Bearer, headers: &HeaderMap) -> bool {
     bearer.admits(headers) || Session::from_headers(bearer, headers).is_some()
 }
 
@@ -225,13 +225,13 @@ fn is_page(path: &str) -> bool {
     matches!(path, "/" | "/app") || path.starts_with("/app/")
 }
 
-/// Leads a browser to the login, and tells a program what it lacks.
-fn refuse(request: &Request) -> Response {
-    if is_page(request.uri().path()) {
-        return to_login(request.method(), request.uri());
+/// Leads a browser to the login, and tells a program what it lacks, and for which `reason`.
+pub fn refuse(method: &Method, uri: &Uri, reason: &str) -> Response {
+    if is_page(uri.path()) {
+        return to_login(method, uri);
     }
     metrics::counter!("symphony_unauthorized_requests_total").increment(1);
-    let detail = "this server is private: send a token in the header Authorization: Bearer …";
+    let detail = format!("{reason}: send a token in the header Authorization: Bearer …");
     ([(header::WWW_AUTHENTICATE, "Bearer")], Problem::new(StatusCode::UNAUTHORIZED).with_detail(detail)).into_response()
 }
 

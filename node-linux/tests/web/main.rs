@@ -4,6 +4,7 @@
 mod exports;
 mod fields;
 mod formats;
+mod guarded_files;
 mod held_lists;
 mod large_files;
 mod list_mails;

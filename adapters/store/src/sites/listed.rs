@@ -10,7 +10,7 @@ use symphony_protocols::{sql::DatabaseError, unix_time::now_ms};
 use crate::changes::history;
 use crate::definitions::rows::Row;
 use crate::query::{cursor, value};
-use crate::sites::runs;
+use crate::sites::{findings, runs};
 use crate::store::Store;
 
 const BY_NAME: &str = "
@@ -105,6 +105,8 @@ impl Store {
             None => definition.into(),
         };
         let mut views: Vec<_> = definitions.into_iter().map(view).collect();
+        let last_runs = views.iter_mut().filter_map(|view| Some((&view.name, view.last_run.as_mut()?)));
+        findings::hide_guarded(self, last_runs.collect()).await?;
 
         if views.iter().any(|view| view.kind == Kind::Feed) {
             let mut errors = self.link_errors().await?;

@@ -9,6 +9,7 @@ use symphony_model::{
 };
 use symphony_protocols::sql::DatabaseError;
 
+use crate::sites::findings;
 use crate::store::Store;
 
 /// Returns the names of the sites that have items. The recursion jumps along the index instead of reading all items.
@@ -43,6 +44,9 @@ impl Store {
                 SiteRuns { started_at_ms, result_started_at_ms, ..SiteRuns::default() }.running_since_ms();
             sites.insert(name.clone(), SiteState { name, running_since_ms, last_run: result });
         }
+
+        let last_runs = sites.iter_mut().filter_map(|(name, site)| Some((name, site.last_run.as_mut()?)));
+        findings::hide_guarded(self, last_runs.collect()).await?;
         Ok(sites.into_values().collect())
     }
 }

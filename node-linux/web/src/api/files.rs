@@ -70,7 +70,8 @@ pub(crate) fn routes() -> Routes<WebState> {
             with_hash(Operation::new(HttpMethod::Get, "/v1/files/{sha256}/content", "Download a file"))
                 .query::<ContentQuery>()
                 .returns_media("*/*")
-                .responds(304, "`If-None-Match` names this content."),
+                .responds(304, "`If-None-Match` names this content.")
+                .fails(401, "The file may repeat a secret of its feed, and the token is missing or wrong."),
             content,
         )
         .route(

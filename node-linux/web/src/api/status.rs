@@ -3,11 +3,12 @@
 use axum::{
     Json,
     extract::State,
-    http::header,
+    http::{HeaderMap, header},
     response::{IntoResponse, Response},
 };
 use serde::Serialize;
 use symphony_model::records::Counts;
+use symphony_pipeline::access::has_proof;
 use symphony_protocols::http::health::Readiness;
 use symphony_service::{Routes, openapi::Operation};
 
@@ -75,14 +76,18 @@ impl ProblemList {
 }
 
 /// `GET /v1/status`: the cluster as this node sees it.
-async fn status(State(web): State<WebState>) -> Response {
+async fn status(State(web): State<WebState>, headers: HeaderMap) -> Response {
     let leadership = web.leadership.current();
-    let (counts, pulse, defined, problems) = tokio::join!(
+    let (counts, pulse, defined, mut problems) = tokio::join!(
         unless_away(&web, web.database.counts()),
         unless_away(&web, web.database.pulse()),
         unless_away(&web, web.definitions.current()),
         problems::read(&web),
     );
+    if has_proof(&web.bearer, &headers) {
+        problems.iter_mut().for_each(ProblemEntry::reveal_reason);
+    }
+
     let status = Status {
         node: leadership.me,
         term: leadership.term,

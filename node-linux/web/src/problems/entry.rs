@@ -23,7 +23,7 @@ pub(crate) enum ProblemKind {
     List,
     /// Two sites use the same ids for their items.
     SharedIds,
-    /// A rule can never fire, or its limit cannot judge a value.
+    /// A rule can never fire, or its limit has no value that it can judge.
     Rule,
     /// Dead letters, mails or files.
     Dead,
@@ -51,6 +51,13 @@ pub(crate) struct ProblemEntry {
 }
 
 impl ProblemEntry {
+    /// Gives the problem of a list its whole reason, for a reader with a login or a token.
+    pub(crate) fn reveal_reason(&mut self) {
+        if let Some(ProblemDetail::List { reason, .. }) = &self.detail {
+            self.cause.clone_from(reason);
+        }
+    }
+
     /// Returns whether the cause is a mail server that fails.
     pub(super) fn is_of_mail_server(&self) -> bool {
         matches!(self.detail, Some(ProblemDetail::MailServerError(_)))
@@ -64,8 +71,8 @@ pub(crate) enum ProblemDetail {
     MailServerError(String),
     /// Any other error that may quote an address, such as that of a channel.
     Error(String),
-    /// The buttons that decide about a price list.
-    List { id: i64, state: ListState, evidence: Vec<String> },
+    /// The buttons that decide about a price list, and the texts that may quote it.
+    List { id: i64, state: ListState, reason: String, evidence: Vec<String> },
     /// The buttons that decide about the moves of items between two sites.
     Moves { from: String, to: String },
     /// The button that forgets lost managers and scrapers.

@@ -40,21 +40,27 @@ pub(super) async fn links(database: &Store) -> Result<Vec<ProblemEntry>, Databas
     Ok(entries.collect())
 }
 
-pub(super) async fn lists(database: &Store) -> Result<Vec<ProblemEntry>, DatabaseError> {
+pub(super) async fn lists(database: &Store, defined: &Defined) -> Result<Vec<ProblemEntry>, DatabaseError> {
     let entries = database.held_or_refused_lists().await?.into_iter().map(|list| {
         let remedy = match list.state {
             ListState::Held => "Look at its rows, and then accept or dismiss it.",
             _ => "Correct its columns under Lists and retry it, or dismiss it.",
         };
+        // The reason may quote cells of the file.
+        let reason = describe_list_state(&list);
+        let cause = match defined.feeds.is_guarded(&list.path) {
+            true => format!("The list is {}. The reason is shown only with a login or a token.", list.state.name()),
+            false => reason.clone(),
+        };
         ProblemEntry {
             kind: ProblemKind::List,
             title: format!("{} ({})", list.file_name(), list.settings.name),
-            cause: describe_list_state(&list),
+            cause,
             remedy: remedy.to_owned(),
             page: list_page(&list.sha256),
             count: 1,
             since_ms: None,
-            detail: Some(ProblemDetail::List { id: list.id, state: list.state, evidence: list.evidence() }),
+            detail: Some(ProblemDetail::List { id: list.id, state: list.state, reason, evidence: list.evidence() }),
         }
     });
     Ok(entries.collect())

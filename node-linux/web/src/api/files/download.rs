@@ -3,20 +3,20 @@
 use axum::{
     body::Body,
     extract::{Path, Query, State},
-    http::{HeaderMap, HeaderValue, StatusCode, header},
+    http::{HeaderMap, HeaderValue, Method, StatusCode, Uri, header},
     response::{IntoResponse as _, Response},
 };
 use bytes::{Buf as _, Bytes};
 use futures_util::{Stream, stream};
 use serde::Deserialize;
 use symphony_model::records::StoredFile;
-use symphony_pipeline::problem::read_failed;
+use symphony_pipeline::{access, problem::read_failed};
 use symphony_protocols::{direction::is_mark, http::Problem};
 use symphony_store::{DatabaseError, Store};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use super::find;
-use crate::WebState;
+use crate::{WebState, guarded_files};
 
 /// Bytes of a download that are held in memory.
 const PART_LEN: u32 = 64 * 1024;
@@ -40,9 +40,14 @@ pub(crate) async fn content(
     State(web): State<WebState>,
     Path(sha256): Path<String>,
     Query(query): Query<ContentQuery>,
+    uri: Uri,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
     let mut file = find(&web, &sha256).await?;
+    if !guarded_files::may_read(&web, &headers, &sha256).await.map_err(|error| read_failed(&error))? {
+        return Ok(access::refuse(&Method::GET, &uri, "this file may repeat a secret of its feed"));
+    }
+
     // One content may be stored under several paths.
     if let Some(path) = query.path
         && web.database.file_has_path(&sha256, &path).await.map_err(|error| read_failed(&error))?

@@ -158,7 +158,10 @@ async fn render(console: &Console, headers: &HeaderMap, banner: Markup) -> Page 
         Some(session) => lists(console, session).await,
         None => numbers_and_login(console).await,
     };
-    let entries = problems::read(&console.web).await;
+    let mut entries = problems::read(&console.web).await;
+    if session.is_some() {
+        entries.iter_mut().for_each(problems::ProblemEntry::reveal_reason);
+    }
     // A missing leader becomes an entry only when it has lasted, but the outage page leads here at once.
     let lacks_leader = !console.web.is_standalone && console.web.leadership.current().leader.is_none();
     let is_all_well = entries.is_empty() && !lacks_leader && is_queue_clear(console).await;

@@ -3,7 +3,8 @@
 use axum::{
     Extension,
     extract::{Path, State},
-    http::StatusCode,
+    http::{HeaderMap, Method, StatusCode, Uri},
+    response::{IntoResponse as _, Response},
 };
 use maud::{Markup, html};
 use symphony_feed::Scope;
@@ -12,12 +13,13 @@ use symphony_model::{
     records::StoredFile,
 };
 use symphony_notify::{describe_list_state, many};
+use symphony_pipeline::access;
 use symphony_protocols::task;
 use symphony_store::DatabaseError;
 use tokio::sync::Semaphore;
 
 use crate::{
-    WebState, stored_file,
+    WebState, guarded_files, stored_file,
     ui::{
         frame::{
             layout::{self, Frames, Section},
@@ -39,15 +41,24 @@ pub(crate) async fn page(
     State(web): State<WebState>,
     Extension(frames): Extension<Frames>,
     Path(sha256): Path<String>,
-) -> Page {
+    uri: Uri,
+    headers: HeaderMap,
+) -> Response {
     let frame = frames.read(Section::Files).await;
-    match content(&web, &sha256).await {
+    let content = match guarded_files::may_read(&web, &headers, &sha256).await {
+        Ok(true) => content(&web, &sha256).await,
+        Ok(false) => return access::to_login(&Method::GET, &uri),
+        Err(error) => Err(error),
+    };
+    let page = match content {
+        // No shared cache may keep the rows of a guarded file.
         Ok(Some(FilePage { name, content, reloads })) => {
-            Page { reloads, ..Page::ok(layout::page(&frame, &name, &content)) }
+            Page { reloads, is_personal: true, ..Page::ok(layout::page(&frame, &name, &content)) }
         }
         Ok(None) => Page::error(&frame, StatusCode::NOT_FOUND, "File not found", "Retention may have deleted it."),
         Err(error) => Page::database_error(&frame, &error),
-    }
+    };
+    page.into_response()
 }
 
 struct FilePage {
