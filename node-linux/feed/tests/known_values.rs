@@ -1,13 +1,14 @@
-//! Writes tables of known values in random conventions, and then changes a cell or adds a row.
+//! Writes tables of known values in random conventions, and then changes a cell or adds a row. A third list may
+//! rename, drop or empty the column.
 //!
 //! `TABLES=5000` tries more seeds. A failure names its seed and shows both tables.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 
 use rand::{RngExt as _, SeedableRng as _, rngs::SmallRng, seq::IndexedRandom as _};
 use serde_json::json;
 use symphony_model::{
-    alert::{NumberLimit, Rule, Rules},
+    alert::{LimitSearch, LimitSources, MutedCause, MutedLimits, MutedSearch, NumberLimit, Rule, Rules},
     change::MessageKind,
     feed::FeedMemory,
     item::Item,
@@ -52,6 +53,19 @@ struct Case {
     edited: usize,
     /// Whether the edited cell has the other decimal separator.
     has_slip: bool,
+    fate: Fate,
+    /// Whether the rule names the feed. Otherwise it also sees another source, which keeps its values.
+    has_site: bool,
+}
+
+/// What the third list does to the column with the limit.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Fate {
+    Kept,
+    Renamed,
+    Dropped,
+    Emptied,
+    EmptiedExceptOneCell,
 }
 
 impl Convention {
@@ -128,22 +142,45 @@ impl Case {
             after,
             edited,
             has_slip,
+            fate: *[Fate::Kept, Fate::Renamed, Fate::Dropped, Fate::Emptied, Fate::EmptiedExceptOneCell]
+                .choose(random)
+                .unwrap(),
+            has_site: random.random(),
         }
     }
 
     fn text(&self, rows: &[Row]) -> String {
-        let mut lines = vec![["sku", "name", self.field, "mark", "wind"].join(self.delimiter)];
+        self.text_with(rows, Fate::Kept)
+    }
+
+    fn text_with(&self, rows: &[Row], fate: Fate) -> String {
+        let join = |mut cells: Vec<String>| {
+            if fate == Fate::Dropped {
+                cells.remove(2);
+            }
+            cells.join(self.delimiter)
+        };
+        let heading = if fate == Fate::Renamed { "reading" } else { self.field };
+        let spared = rows.iter().position(|row| row.is_exact).filter(|_| fate == Fate::EmptiedExceptOneCell);
+
+        let mut lines = vec![join(["sku", "name", heading, "mark", "wind"].map(str::to_owned).into())];
         for (place, row) in rows.iter().enumerate() {
-            let cells = [&format!("A{place}"), &format!("Well {place}"), &row.cell, &row.code, &row.neighbour];
-            lines.push(cells.map(|cell| format!("{cell:?}")).join(self.delimiter));
+            let is_empty = matches!(fate, Fate::Emptied | Fate::EmptiedExceptOneCell) && spared != Some(place);
+            let value = if is_empty { "" } else { &row.cell };
+            let cells = [&format!("A{place}"), &format!("Well {place}"), value, &row.code, &row.neighbour];
+            lines.push(join(cells.map(|cell| format!("{cell:?}")).into()));
         }
         lines.join("\n")
     }
 
     fn read(&self, rows: &[Row], memory: &FeedMemory) -> Read {
+        self.read_text(&self.text(rows), memory)
+    }
+
+    fn read_text(&self, text: &str, memory: &FeedMemory) -> Read {
         let stock = if self.field == "stock" { "stock" } else { "" };
         let settings = json!({"columns": {"price": "", "availability": stock}, "decimal": self.setting});
-        read_next(&self.text(rows), settings, memory)
+        read_next(text, settings, memory)
     }
 
     fn number(&self, list: &Read, place: usize) -> Option<f64> {
@@ -206,6 +243,40 @@ fn check_limit(case: &Case, first: &Read, second: &Read, side: &str, story: &str
     }
 }
 
+/// The feed's lists are the second, the third twice, and the second again. The oracle knows only the column's fate.
+fn check_lost_column(case: &Case, second: &Read, story: &str) {
+    let story = format!("{:?}, {story}", case.fate);
+    let is_lost = matches!(case.fate, Fate::Renamed | Fate::Dropped | Fate::Emptied);
+    let third = case.read_text(&case.text_with(&case.after, case.fate), &second.memory());
+    if third.report.refusal.is_some() {
+        // The settings name the column of the stock. A refusal has a notice of its own.
+        assert!(is_lost && case.field == "stock", "{:?}: {story}", third.report.refusal);
+        return;
+    }
+
+    let limit = format!("{} above {}", case.field, LEVEL / 1000).parse().unwrap();
+    let rule = Rule { site: case.has_site.then(|| "acme".to_owned()), limits: vec![limit], ..Rule::default() };
+    let fields = [(case.field.to_owned(), json!(1))].into();
+    let other = Item { site: "other".to_owned(), fields, ..second.items[0].clone() };
+    let mut sources = LimitSources::default();
+    let mut muted = MutedLimits::default();
+    let mut notices = 0;
+    for (hour, (list, lacks_values)) in
+        (0..).zip([(second, false), (&third, is_lost), (&third, is_lost), (second, false)])
+    {
+        let mut searches: Vec<_> = LimitSearch::for_rule(&rule).collect();
+        list.items.iter().for_each(|item| searches[0].examine(item, columns(list)));
+        searches[0].examine(&other, NumberColumns::NONE);
+        let found = MutedSearch::new(&searches, &sources, &HashMap::new(), |_| false);
+        notices += muted.update(&found, hour * 3_600_000).iter().filter(|it| it.cause == MutedCause::NoValue).count();
+        sources = found.sources;
+
+        let is_problem = muted.present().any(|it| it.cause == MutedCause::NoValue);
+        assert_eq!(is_problem, lacks_values, "hour {hour}: {story}");
+    }
+    assert_eq!(notices, usize::from(is_lost), "{story}");
+}
+
 /// A workbook shows a number with the decimal places that are written here.
 fn check_codes(rows: &[Row], list: &Read, story: &str) {
     for (row, cell) in rows.iter().zip(list.exported("mark")) {
@@ -242,6 +313,10 @@ fn cells_keep_their_numbers_no_crossing_is_silent_codes_keep_their_characters_an
         check_numbers(&case, &first, &second, &story);
         check_limit(&case, &first, &second, "above", &story);
         check_limit(&case, &first, &second, "below", &story);
+        // A stock that has only words may have no column of numbers, and so nothing to lose.
+        if case.after.iter().any(|row| row.is_exact) {
+            check_lost_column(&case, &second, &story);
+        }
         check_codes(&case.before, &first, &story);
         check_codes(&case.after, &second, &story);
         check_types(&case, &case.before, &first, &story);
