@@ -283,12 +283,7 @@ async fn a_second_signal_does_not_wait_for_what_is_in_flight() {
 #[test]
 fn the_most_talkative_log_shows_no_secret() {
     let folder = tempfile::tempdir().unwrap();
-    // The feed's server hangs up on each request, so the request is logged, retried and given up.
-    let supplier = TcpListener::bind("127.0.0.1:0").unwrap();
-    let feeds = format!("feeds=[{{name='acme',url='http://{}/list?key=hush'}}]", supplier.local_addr().unwrap());
-    std::thread::spawn(move || supplier.incoming().for_each(drop));
-    let settings = ["--once", "--set", "log.filter=trace", "--set", "shop.products=20", "--set", &feeds];
-    let mut pass = start(folder.path(), "once", &settings);
+    let mut pass = start(folder.path(), "once", &["--once", "--set", "log.filter=trace", "--set", "shop.products=20"]);
     pass.succeed();
     let data = folder.path().join("data");
     let token = fs::read_to_string(data.join("api.token")).unwrap();
@@ -296,12 +291,29 @@ fn the_most_talkative_log_shows_no_secret() {
     let key = keys.split_whitespace().find(|word| word.len() == 64).unwrap();
     let log = pass.log();
     assert!(log.contains("DEBUG"), "{log}");
-    let shown = [lines_with(&log, &token), lines_with(&log, key), lines_with(&log, "hush")].concat();
-    assert!(log.contains("/list?[secret]"), "{log}");
+    let shown = [lines_with(&log, &token), lines_with(&log, key)].concat();
     // The test does not know the FTP password, so it looks for the command that carries it.
     let logins = log.lines().filter(|line| line.contains("PASS "));
     let shown: Vec<_> = shown.into_iter().chain(logins).collect();
     assert!(shown.is_empty(), "{}", shown.join("\n"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_log_hides_the_query_of_a_feed_and_of_a_request() {
+    // The feed's server hangs up, so the request is repeated.
+    let supplier = TcpListener::bind("127.0.0.1:0").unwrap();
+    let feed = format!("[[feeds]]\nname = 'acme'\nurl = 'http://{}/list?key=hush'\n", supplier.local_addr().unwrap());
+    std::thread::spawn(move || supplier.incoming().for_each(drop));
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("symphony.toml"), feed).unwrap();
+
+    let dev = Dev::start(folder.path(), "dev", &["--set=log.filter=debug", "--set=shop.products=1"]).await;
+    // A library logs this request.
+    dev.visitor.get(&format!("{}/app/password?code=hush", dev.base("start"))).await;
+    for path in ["/list?", "/app/password?"] {
+        until(path, || async { dev.process.log().contains(path).then_some(()) }).await;
+    }
+    assert_eq!(lines_with(&dev.process.log(), "hush"), [""; 0]);
 }
 
 #[test]
