@@ -302,18 +302,21 @@ fn the_most_talkative_log_shows_no_secret() {
 async fn the_log_hides_the_query_of_a_feed_and_of_a_request() {
     // The feed's server hangs up, so the request is repeated.
     let supplier = TcpListener::bind("127.0.0.1:0").unwrap();
-    let feed = format!("[[feeds]]\nname = 'acme'\nurl = 'http://{}/list?key=hush'\n", supplier.local_addr().unwrap());
+    let feed = format!(
+        "[[feeds]]\nname = 'acme'\nurl = 'http://{}/list?key=k3y0fth3suppl13r'\n",
+        supplier.local_addr().unwrap()
+    );
     std::thread::spawn(move || supplier.incoming().for_each(drop));
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("symphony.toml"), feed).unwrap();
 
     let dev = Dev::start(folder.path(), "dev", &["--set=log.filter=debug", "--set=shop.products=1"]).await;
     // A library logs this request.
-    dev.visitor.get(&format!("{}/app/password?code=hush", dev.base("start"))).await;
+    dev.visitor.get(&format!("{}/app/password?code=k3y0fth3suppl13r", dev.base("start"))).await;
     for path in ["/list?", "/app/password?"] {
         until(path, || async { dev.process.log().contains(path).then_some(()) }).await;
     }
-    assert_eq!(lines_with(&dev.process.log(), "hush"), [""; 0]);
+    assert_eq!(lines_with(&dev.process.log(), "k3y0fth3suppl13r"), [""; 0]);
 }
 
 #[test]
