@@ -45,7 +45,7 @@ use self::{
     upload::Uploaded,
 };
 pub(super) use self::{
-    claim::{Holder, HolderCheck},
+    claim::{FOREIGN_CONSUMER, Holder, HolderCheck},
     upload::{Timeouts, Uploader},
 };
 use super::{backlog::Backlog, dead_letters::DeadLetters};

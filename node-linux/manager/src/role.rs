@@ -240,7 +240,7 @@ impl Startup {
             letters: self.letters.clone(),
             lost: audit.lost.subscribe(),
             queue_flaw,
-            holder_check: HolderCheck::new(consumer.is_consuming.subscribe()),
+            holder_check: HolderCheck::new(consumer.is_consuming.subscribe(), health.clone()),
             seconds_seen,
             database: database.clone(),
             known_leader: self.known_leader.clone(),

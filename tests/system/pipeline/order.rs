@@ -16,9 +16,10 @@ use symphony_model::{
     pipeline::{PipelineReport, StageName},
     run::RunMessage,
 };
+use symphony_protocols::http::health::{Readiness, Report};
 use symphony_test_support::{free_port, until};
 use symphony_tests::{
-    cluster::{Cluster, programs},
+    cluster::{Cluster, programs, until_ready},
     database::item,
     proxy::Proxy,
     queue::{next, ready},
@@ -46,6 +47,11 @@ pub(crate) fn trials() -> Vec<Trial> {
             let postgres = Postgres::start();
             block_on(stalled(&rabbitmq.url(), &postgres.create_database()));
         }),
+        trial("order::nothing_is_ready_while_a_consumer_that_is_no_manager_holds_the_queue", &programs(&[]), || {
+            let rabbitmq = VirtualHost::take();
+            let postgres = Postgres::start();
+            block_on(foreign_consumer(&rabbitmq.url(), &postgres.create_database()));
+        }),
     ]
 }
 
@@ -67,6 +73,30 @@ async fn stalled(broker: &str, database: &str) {
     let report: PipelineReport = until("the standby's report", || world.visitor.try_json(&url)).await;
     assert!(report.failures().all(|(name, _)| name != StageName::Queue), "{report:?}");
     sqlx::raw_sql("DROP TRIGGER outage ON items").execute(&mut database).await.unwrap();
+    world.compare().await;
+}
+
+async fn foreign_consumer(broker: &str, database: &str) {
+    let cluster = Cluster::new(PROGRAM, 1, broker, database, "", shop::site("http://127.0.0.1:1"));
+    let (queue, mut world) = (ready(broker, QUEUE).await, World::new(&cluster));
+    let (_web, managers) = (cluster.start_node(1), [Manager::start(&cluster, 0)]);
+    let url = &managers[0].url;
+    world.consumer(&managers).await;
+
+    let script = ready(broker, QUEUE).await;
+    let _subscription = script.consume(1).await.unwrap();
+    until("a manager that is not ready", async || {
+        let health: Report = world.visitor.try_get(&format!("{url}/readyz")).await?.json().await.ok()?;
+        health.error_of("queue").filter(|_| health.status == Readiness::NotReady)
+    })
+    .await;
+    let report: PipelineReport =
+        until("its report", async || world.visitor.try_json(&format!("{url}/v1/pipeline")).await).await;
+    assert!(report.failures().any(|(name, _)| name == StageName::Queue), "{report:?}");
+
+    script.close().await;
+    until_ready(&world.visitor, [url]).await;
+    world.publish(&*queue).await;
     world.compare().await;
 }
 

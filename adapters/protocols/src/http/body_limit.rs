@@ -30,7 +30,6 @@ impl BodyLimit {
     }
 
     /// Returns a layer that sets this limit for axum's extractors. Of several such layers, the innermost counts.
-    #[must_use]
     pub fn layer(self) -> FromFnLayer<Middleware, Self, (State<Self>, Request)> {
         let middleware: Middleware = |State(limit), request, next| Box::pin(limit.enforce(request, next));
         from_fn_with_state(self, middleware)

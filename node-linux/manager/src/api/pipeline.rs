@@ -23,7 +23,7 @@ use url::Url;
 
 use crate::{
     backlog::Backlog,
-    consumer::{Holder, HolderCheck},
+    consumer::{FOREIGN_CONSUMER, Holder, HolderCheck},
     dead_letters::LetterStore,
     known_leader::KnownLeader,
 };
@@ -133,10 +133,7 @@ impl PipelineSources {
             return stage.failed(reason, QUEUE_ADVICE);
         }
         match (holder, *self.lost.borrow()) {
-            (Holder::Foreign, _) => stage.failed(
-                "a consumer that is no manager holds the queue, so its messages are not stored",
-                FOREIGN_ADVICE,
-            ),
+            (Holder::Foreign, _) => stage.failed(FOREIGN_CONSUMER, FOREIGN_ADVICE),
             (Holder::Unknown, _) => {
                 stage.unknown("it is not known yet whether a manager consumes the queue", "Ask again in 20 seconds.")
             }

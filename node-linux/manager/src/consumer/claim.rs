@@ -12,13 +12,22 @@ use std::{
 };
 
 use symphony_pipeline::stages::SOURCE_TIMEOUT;
-use symphony_protocols::broker::server::{Occupancy, QueueServer};
+use symphony_protocols::{
+    broker::server::{Occupancy, QueueServer},
+    http::Health,
+};
 use symphony_store::Store;
 use tokio::{
     sync::watch,
     time::{Instant, sleep, timeout},
 };
 
+/// The cause of the fault.
+pub(crate) const FOREIGN_CONSUMER: &str =
+    "a consumer that is no manager holds the queue, so its messages are not stored";
+
+/// The dependency that is down beside a foreign consumer. `/readyz` lists it from the first one on.
+const DEPENDENCY: &str = "queue";
 /// Name of the lock.
 const CLAIM: &str = "queue claim";
 /// Time between attempts to take the lock. They go on after a success, because a lock ends with its connection.
@@ -40,9 +49,10 @@ pub(crate) enum Holder {
     Unknown,
 }
 
-/// Finds a foreign consumer.
+/// Finds a foreign consumer. The manager is not ready beside one.
 pub(crate) struct HolderCheck {
     is_consuming: watch::Receiver<bool>,
+    health: Health,
     history: Mutex<History>,
 }
 
@@ -77,8 +87,8 @@ pub(super) async fn is_held(database: &Store) -> Option<bool> {
 }
 
 impl HolderCheck {
-    pub(crate) fn new(is_consuming: watch::Receiver<bool>) -> Self {
-        Self { is_consuming, history: Mutex::default() }
+    pub(crate) fn new(is_consuming: watch::Receiver<bool>, health: Health) -> Self {
+        Self { is_consuming, health, history: Mutex::default() }
     }
 
     /// Asks both servers, and returns who holds the queue. The observer of faults calls this every few seconds.
@@ -88,7 +98,14 @@ impl HolderCheck {
 
         let check = timeout(SOURCE_TIMEOUT, Box::pin(self.has_unclaimed_consumer(server, database)));
         let is_unclaimed = check.await.ok().flatten();
-        self.history.lock().unwrap_or_else(PoisonError::into_inner).add(is_unclaimed, Instant::now())
+        let holder = self.history.lock().unwrap_or_else(PoisonError::into_inner).add(is_unclaimed, Instant::now());
+
+        if holder == Holder::Foreign {
+            self.health.dependency(DEPENDENCY).down(FOREIGN_CONSUMER);
+        } else if self.health.error_of(DEPENDENCY).is_some() {
+            self.health.dependency(DEPENDENCY).up();
+        }
+        holder
     }
 
     /// Returns none if a server does not tell.
