@@ -122,6 +122,16 @@ fn the_code_pages_of_dos_and_macintosh_are_told_from_those_of_windows() {
 }
 
 #[test]
+fn a_majority_of_rows_with_a_separator_in_the_price_is_not_taken_for_the_rule() {
+    let rows =
+        |count, rest: &str| String::from_iter((0..count).map(|number| format!("A{}{number},Saw,{rest}\n", rest.len())));
+    for (wide, narrow, items) in [(8, "45,2", 2), (40, "45,", 2), (40, "45,2", 42)] {
+        let (report, _) = read(format!("sku,name,price,stock\n{}{}", rows(wide, "11,50,"), rows(2, narrow)));
+        assert_eq!(report.items, items, "{wide} rows beside {narrow}: {:?}", report.problems);
+    }
+}
+
+#[test]
 fn one_row_with_another_width_changes_no_other_row() {
     for (rows, items, bad_rows) in [
         ("a;Saw;1.50;7;|b;Axe;2.50;3;|c;Awl;3.50;4", 3, 0),

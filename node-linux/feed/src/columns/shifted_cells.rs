@@ -23,6 +23,9 @@ const HABITUAL_SHORT_ROWS_MIN: usize = 2;
 /// Short rows are a habit if there is at least one for this many complete rows.
 const COMPLETE_ROWS_PER_SHORT_ROW: usize = 10;
 
+/// One row may lack the separator that ends the others, and one more for this many of those.
+const ROWS_PER_FOOTER: usize = 10;
+
 /// Fewest full rows that show the shapes of the columns.
 const FULL_ROWS_MIN: usize = 2;
 
@@ -42,6 +45,8 @@ pub(crate) struct Shapes {
     full_rows: usize,
     padded_rows: usize,
     short_rows: usize,
+    /// Padded rows that are no wider than the headings, although they end with a separator.
+    narrow_padded_rows: usize,
     /// The number of rows for each [`Row::width`].
     rows_by_width: BTreeMap<usize, usize>,
     /// The cells that a row of a text file should have.
@@ -62,6 +67,7 @@ impl Shapes {
             self.short_rows += 1;
         } else {
             self.padded_rows += 1;
+            self.narrow_padded_rows += usize::from(row.width == headings.row.width);
             add_shapes(&mut self.in_complete_rows, row, columns);
         }
     }
@@ -77,13 +83,19 @@ impl Shapes {
     /// has moved the later cells.
     pub(crate) fn width_max(&self, headings: &Headings) -> usize {
         let commonest = self.rows_by_width.iter().max_by_key(|(width, rows)| (**rows, Reverse(**width)));
-        let usual_width = commonest.map(|(width, _)| *width);
         if headings.parts.is_empty() {
-            return usual_width.unwrap_or(usize::MAX);
+            return commonest.map_or(usize::MAX, |(width, _)| *width);
         }
 
         // Some programs end each row with a separator, but not the headings or a footer: `A1;Saw;12.50;7;`.
-        usual_width.unwrap_or(headings.row.width + 1).max(headings.row.width)
+        let Some((usual_width, usual_rows)) = commonest else { return headings.row.width + 1 };
+
+        // But in `A1,Saw,11,50,`, the price has a decimal comma, and the stock is empty. Correct rows show that: they are more
+        // than a footer, or end with a separator too, as `A2,Axe,45,` does.
+        let narrower_rows: usize = self.rows_by_width.range(..usual_width).map(|(_, rows)| rows).sum();
+        let are_footers = narrower_rows <= 1 + usual_rows / ROWS_PER_FOOTER && self.narrow_padded_rows <= 1;
+        let narrowest = self.rows_by_width.keys().next().unwrap_or(usual_width);
+        headings.row.width.max(if are_footers { *usual_width } else { *narrowest })
     }
 
     /// Returns whether short rows are an exception. Some programs drop the empty cells at the end of each row.
