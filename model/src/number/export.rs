@@ -18,7 +18,7 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
+use serde_json::{Number, Value};
 
 use super::{ColumnContent, NumberColumn, NumberColumns, NumberText, Separator, is_shortest_form};
 use crate::{
@@ -100,6 +100,9 @@ impl FeedExport {
             return value.as_number().map(|stock| Cell::Text(stock.to_string()));
         }
 
+        if let Value::Number(number) = value {
+            return plain_json_number(number).map(Cell::Measurement);
+        }
         let number = tally.plain_number(column, value.as_str()?)?;
         number.to_json(column.decimal).map(Cell::Measurement)
     }
@@ -112,7 +115,11 @@ impl FeedExport {
 impl Tally {
     fn add(&mut self, column: &NumberColumn, value: &Value) {
         let vote = match value {
-            Value::Number(_) => Vote::Numbers,
+            Value::Number(number) => match plain_json_number(number) {
+                Some(json) if fits_spreadsheet(&json) || column.is_set_to_numbers => Vote::Numbers,
+                Some(_) => Vote::Abstention,
+                None => return,
+            },
             Value::String(text) => match NumberText::parse(text) {
                 Some(number) if number.may_be_address() => {
                     self.addresses += 1;
@@ -180,6 +187,11 @@ fn is_plain(column: &NumberColumn, text: &str, number: NumberText<'_>) -> bool {
     !number.is_code_in(column) || (is_shortest_form(text) && fits_spreadsheet(text))
 }
 
+/// Returns a number of a JSON list, unless it is a code: a whole number of which a spreadsheet would lose digits.
+fn plain_json_number(number: &Number) -> Option<String> {
+    Some(number.to_string()).filter(|json| number.is_f64() || fits_spreadsheet(json))
+}
+
 /// Returns whether a plain number shows that its column has numbers.
 ///
 /// Release 0.2.6 has exported exactly these cells as numbers. So a column that had one type then still has it.
@@ -212,6 +224,7 @@ mod tests {
         let in_workbook = |value| match export.workbook_cell("level", value).unwrap_or_else(|| Cell::from_value(value))
         {
             Cell::Text(text) => format!("{text:?}"),
+            Cell::Number(number) if !fits_spreadsheet(&number) => format!("{number:?}"),
             number => number.into_csv(),
         };
         let csv: Vec<_> = values.iter().map(in_csv).collect();
@@ -244,6 +257,9 @@ mod tests {
             (json!(["7", "1095120074123"]), "7 1095120074123", "7 1095120074123"),
             (json!(["0.3", "0.30000000000000004"]), "0.3 0.30000000000000004", "0.3 0.30000000000000004"),
             (json!(["7", "1234567890123456"]), "7 1234567890123456", r#"7 "1234567890123456""#),
+            (json!([0.3, 0.1 + 0.2]), "0.3 0.30000000000000004", "0.3 0.30000000000000004"),
+            (json!([0.1 + 0.2]), "0.30000000000000004", r#""0.30000000000000004""#),
+            (json!([7, 1_234_567_890_123_456_u64]), "7 1234567890123456", r#"7 "1234567890123456""#),
             (json!(["4006381333931"]), "4006381333931", r#""4006381333931""#),
             (json!(["0.30000000000000004"]), "0.30000000000000004", r#""0.30000000000000004""#),
         ];

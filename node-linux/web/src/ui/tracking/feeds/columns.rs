@@ -68,7 +68,7 @@ const READING: [Input; 13] = [
         "number_columns",
         "Columns that are always numbers",
         Control::Words,
-        "If an export has them as texts. Headings or letters, with commas between them.",
+        "If an export has them as texts. Headings or letters, with commas between them. For a heading with a comma, use its letter.",
     ),
     Input::new("price_per", "Divide all prices by", Control::Number, "Such as `100` for cents, or `1` to keep them."),
     Input::new("heading_rows", "Rows with the headings", Control::Numbers, "Such as `3`, or `none`."),
