@@ -99,6 +99,14 @@ async fn a_namesake() {
         second_node = second.start_node(1);
     }
     until_it_names(&first, &second, &visitor).await;
+
+    // The fence leads the second cluster's manager to the first one's leader, which has no fault.
+    let _manager = second.start("manager", &["--set", "broker.url=sqlite:queue.db"]);
+    until("the manager's fault", async || {
+        let faults: serde_json::Value = visitor.try_json(&format!("{}/v1/faults", second.manager)).await?;
+        faults.to_string().contains(&format!("{} holds the fence", first.urls()[&1])).then_some(())
+    })
+    .await;
     assert_eq!(leader_that_stores(&first, &visitor, 0, 2).await, holder);
 
     first_node.kill();

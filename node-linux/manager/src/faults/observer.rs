@@ -16,7 +16,7 @@ use symphony_pipeline::{
 use symphony_protocols::{http::Health, tls::Expiry, unix_time::now_ms};
 use symphony_service::listen::CERTIFICATE;
 use symphony_store::Rollback;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::{FaultWatch, letters::LetterCauses, seconds::SecondsSearch};
@@ -100,7 +100,8 @@ impl Observer {
 
     async fn observe(&self, Sources { pipeline, unwatched }: &Sources, recent: &mut Recent) -> Observation {
         pipeline.database.rest().await;
-        let cluster: Option<ClusterHealth> = self.ask_web_nodes(pipeline, "/v1/cluster").await;
+        let nodes = pipeline.known_leader.nodes(&self.web);
+        let cluster = self.cluster_health(&nodes).await;
 
         let term = cluster.as_ref().and_then(ClusterHealth::leader_term);
         if term.is_some() && term != recent.term {
@@ -108,7 +109,7 @@ impl Observer {
             recent.fetches_left = HISTORY_FETCHES;
         }
         if recent.fetches_left > 0
-            && let Some(history) = self.ask_web_nodes(pipeline, "/v1/cluster/history").await
+            && let Some(history) = self.ask_web_nodes(&nodes, "/v1/cluster/history").await
         {
             recent.history = history;
             recent.fetches_left -= 1;
@@ -139,10 +140,26 @@ impl Observer {
         observation
     }
 
-    /// Returns the response of the leader, or of the first other node that answers.
-    async fn ask_web_nodes<T: DeserializeOwned>(&self, pipeline: &PipelineSources, path: &str) -> Option<T> {
-        for url in pipeline.known_leader.nodes(&self.web) {
-            match self.client.get_json(&url, path, CLUSTER_TIMEOUT).await {
+    /// Returns the report on this manager's cluster. `nodes` begins with the known leader.
+    async fn cluster_health(&self, nodes: &[String]) -> Option<ClusterHealth> {
+        const PATH: &str = "/v1/cluster";
+        let ask_configured_nodes = async {
+            // A leader that is not in `manager.web` comes from the fence, and may lead another cluster on the same database.
+            let (leader, configured) = nodes.split_first()?;
+            if self.web.iter().any(|url| url.trim_end_matches('/') == leader) {
+                return None;
+            }
+            let report = timeout(CLUSTER_TIMEOUT, self.ask_web_nodes(configured, PATH)).await.ok()?;
+            report.filter(ClusterHealth::leader_lacks_fence)
+        };
+        let (without_fence, of_leader) = tokio::join!(ask_configured_nodes, self.ask_web_nodes(nodes, PATH));
+        without_fence.or(of_leader)
+    }
+
+    /// Returns the response of the first node that answers.
+    async fn ask_web_nodes<T: DeserializeOwned>(&self, nodes: &[String], path: &str) -> Option<T> {
+        for url in nodes {
+            match self.client.get_json(url, path, CLUSTER_TIMEOUT).await {
                 Ok(response) => return Some(response),
                 Err(error) => tracing::debug!(url, path, %error, "no report on the cluster"),
             }
