@@ -2,8 +2,8 @@
 
 Usage: failover.py RELEASED_PROGRAM NEW_PROGRAM [TRIALS]
 
-A trial ends when another node accepts writes. Most of that time is the election timeout of 1 to 2 s, so the table also has the
-time from the election to the raising of the fence. Beside a release, the nodes 1 and 2 are new, and node 3 is not.
+A trial ends when another node accepts writes. Most of that time is the election timeout of 1 to 2 s, so the table also
+has the time from the election to the raising of the fence. Beside a release, nodes 1 and 2 are new, and node 3 is not.
 """
 
 import itertools
@@ -13,7 +13,7 @@ import sys
 import tempfile
 import time
 from collections import defaultdict
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -128,7 +128,7 @@ def running(programs: tuple[Path, ...]) -> Iterator[Nodes]:
         yield Nodes(cluster, programs)
 
 
-def measure(clusters: dict[str, tuple[Path, ...]], trials: int) -> dict[str, dict[str, list[Trial]]]:
+def measure(clusters: Mapping[str, tuple[Path, ...]], trials: int) -> dict[str, dict[str, list[Trial]]]:
     """Returns the trials by cluster and story. The clusters take turns, so that other load slows all of them alike."""
     results: dict[str, dict[str, list[Trial]]] = {name: defaultdict(list) for name in clusters}
     with ExitStack() as stack:

@@ -40,7 +40,7 @@ pub(super) trait Fence: Send + Sync + 'static {
     /// Returns whether the member `leader` says that it may not have the fence; none if it cannot be asked.
     async fn waits_for_fence(&self, leader: u16) -> Option<bool>;
 
-    /// Returns whether the holder says that it leads; none if its pulse must tell that.
+    /// Returns whether the holder says that it leads; none if it is not asked, or keeps the question waiting.
     async fn ask_holder(&self, holder: &Holder) -> Option<bool>;
 }
 
@@ -99,8 +99,8 @@ impl Fence for DatabaseFence {
         if !self.database.is_sqlite() {
             return None;
         }
-        let response = timeout(QUESTION_TIMEOUT, self.client.leader(&holder.leader.url)).await;
-        Some(matches!(response, Ok(Ok(Some(leader))) if leader.term == holder.leader.token.term))
+        let response = timeout(QUESTION_TIMEOUT, self.client.leader(&holder.leader.url)).await.ok()?;
+        Some(matches!(response, Ok(Some(leader)) if leader.term == holder.leader.token.term))
     }
 }
 

@@ -6,7 +6,7 @@
 //! | the holder | the fence is taken |
 //! |---|---|
 //! | is a leader that this node has followed or has been | at once, even if that leader is only frozen |
-//! | is in the history from before this node's start | at once |
+//! | is in the cluster's history, and this node has missed its term | at once |
 //! | is unknown, a *stranger*, and shows no sign of life | after 5 s |
 //! | is a stranger that has shown a sign of life | 20 s after the last one |
 //!
@@ -50,8 +50,8 @@ pub(super) struct HolderWatch {
     own: Option<Leader>,
     /// Later leaders of this cluster. Each may have raised the fence since it was last read.
     expected: VecDeque<Token>,
-    /// The term of the first leader that this node has known since its start.
-    first_term: Option<u64>,
+    /// The term of the latest leader. While a stranger holds the fence, it stays that of the first leader beside it.
+    history_end: Option<u64>,
     stranger: Option<Stranger>,
 }
 
@@ -66,7 +66,9 @@ struct Stranger {
 impl HolderWatch {
     /// Notes that this cluster has a leader in `term`.
     pub(super) fn note_election(&mut self, term: u64) {
-        self.first_term.get_or_insert(term);
+        if self.stranger.is_none() || self.history_end.is_none() {
+            self.history_end = Some(term);
+        }
     }
 
     /// Notes that a leader of this cluster may raise the fence to `token`.
@@ -101,10 +103,10 @@ impl HolderWatch {
         self.own.is_some()
     }
 
-    /// Returns whether only the history can tell that `holder` is of this cluster. For later terms, this node knows better:
-    /// the history also has leaders that never got the fence.
+    /// Returns whether only the history can tell that `holder` is of this cluster. The history also has leaders that
+    /// never got the fence, so it does not count for the present term, nor for those in which this cluster has waited.
     pub(super) fn needs_history(&self, holder: &Holder) -> bool {
-        let is_earlier = self.first_term.is_none_or(|first| holder.leader.token.term < first);
+        let is_earlier = self.history_end.is_none_or(|end| holder.leader.token.term < end);
         is_earlier && holder.is_ambiguous && self.own.as_ref() != Some(&holder.leader)
     }
 
@@ -256,6 +258,19 @@ mod tests {
         reader.watch.expect(&Token { term: 4, holder: 2 });
         reader.read(&held(3, 1, 0));
         assert_eq!(reader.wait_for(&held(4, 2, 0)), 20.0);
+    }
+
+    #[test]
+    fn the_history_counts_for_a_missed_term_but_not_for_one_in_which_this_cluster_has_waited() {
+        let mut reader = Reader::new();
+        reader.watch.note_election(1);
+        reader.watch.recognize(&held(1, 1, 0).leader);
+        reader.watch.note_election(3);
+        assert!(reader.watch.needs_history(&held(2, 2, 0)));
+
+        reader.read(&held(2, 2, 0));
+        reader.watch.note_election(4);
+        assert!(!reader.watch.needs_history(&held(3, 1, 0)));
     }
 
     #[test]

@@ -261,16 +261,16 @@ impl<F: Fence> Task<F> {
         self.promoter.ownership.up();
         self.holders.expect(token);
 
-        // The leader of another cluster can have the same term and id. While the fence passes from one of our leaders
-        // to the next, that cannot happen. Otherwise, only the leader knows whether it has raised the fence.
-        let must_ask = !self.holders.is_own();
+        // The leader of another cluster can have the same term and id, so only our leader knows whose fence it is. After a
+        // failover it is nearly always ours, and users should not wait for the first answer.
+        let mut trusts_token = self.holders.is_own();
         let mut leader_waits = false;
         let mut shown_at = None;
         let mut backoff = Backoff::new(RETRY_MIN, WATCH_EVERY);
         loop {
             match self.read_holder(token.term).await {
                 Ok(Some(holder)) if holder.leader.token == *token => {
-                    if must_ask {
+                    if !std::mem::take(&mut trusts_token) {
                         leader_waits = self.promoter.fence.waits_for_fence(token.holder).await.unwrap_or(leader_waits);
                     }
                     if leader_waits {
@@ -281,11 +281,14 @@ impl<F: Fence> Task<F> {
                     self.judge(Some(&holder)).await;
                     self.show((!leader_waits).then_some(holder.leader));
 
-                    if !leader_waits && (!must_ask || shown_at.get_or_insert_with(Instant::now).elapsed() >= ASK_TIME) {
+                    if !leader_waits && shown_at.get_or_insert_with(Instant::now).elapsed() >= ASK_TIME {
                         return;
                     }
                 }
-                Ok(holder) => _ = self.judge(holder.as_ref()).await,
+                Ok(holder) => {
+                    self.judge(holder.as_ref()).await;
+                    trusts_token &= self.holders.is_own();
+                }
                 Err(_) => self.holders.note_outage(),
             }
             sleep(backoff.next_wait()).await;

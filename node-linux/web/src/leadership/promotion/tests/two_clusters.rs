@@ -63,6 +63,19 @@ async fn a_follower_does_not_take_a_stranger_for_its_leader_with_the_same_token(
 }
 
 #[tokio::test]
+async fn a_follower_asks_its_leader_even_if_its_cluster_has_had_the_fence() {
+    let door = Door::new(0, true);
+    let mut node = promoted(door.clone(), 1).await;
+    *door.leader_waits.lock().unwrap() = Some(true);
+    door.give_to(other(2, 2));
+    node.election.send_replace(status(2, Some(2)));
+    eventually(async || !*node.handle.is_database_free.borrow()).await;
+
+    node.election.send_replace(won(3));
+    assert_stays_out(&mut node, &door, &other(2, 2)).await;
+}
+
+#[tokio::test]
 async fn of_two_leaders_that_find_the_fence_free_one_gets_it() {
     let door = Door::new(0, false);
     let mut node = start_with(door.clone());
