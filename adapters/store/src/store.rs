@@ -37,6 +37,8 @@ pub struct Store {
     pub(crate) offers: Arc<Mutex<Option<CachedOffers>>>,
     pub(crate) new_file: Arc<Notify>,
     pub(crate) confirmed: ConfirmedChanges,
+    /// Whether the reader has a login or a token.
+    pub(crate) is_for_owner: bool,
 }
 
 /// The offers of the sources that were compared last.
@@ -63,6 +65,12 @@ impl Store {
     #[must_use]
     pub fn for_cluster(self, name: &str, origin: u32) -> Self {
         Self { cluster: value::text(name), origin, ..self }
+    }
+
+    /// Returns a handle for one reader. Only the owner gets the findings about a feed with a secret, which may quote it.
+    #[must_use]
+    pub fn for_reader(&self, is_owner: bool) -> Self {
+        Self { is_for_owner: is_owner, ..self.clone() }
     }
 
     /// Declares that only this handle and its clones write. Periodic tasks can then [rest](Store::rest).
@@ -162,6 +170,7 @@ impl Store {
             offers: Arc::default(),
             new_file: Arc::default(),
             confirmed: ConfirmedChanges::default(),
+            is_for_owner: false,
         }
     }
 

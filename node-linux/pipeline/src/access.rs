@@ -137,6 +137,7 @@ async fn admit(State(gate): State<Gate>, mut request: Request, next: Next) -> Re
         return Ok(refuse(request.method(), request.uri(), "this server is private"));
     }
 
+    request.extensions_mut().insert(reader);
     let mut response = reader.redact(&path, next.run(request).await).await;
     // The outage page shows its cause only to some readers.
     response.extensions_mut().insert(reader);

@@ -11,6 +11,7 @@ mod xlsx;
 use std::time::Duration;
 
 use axum::{
+    Extension,
     extract::{FromRef, Path, Query, State},
     http::header,
     response::{IntoResponse as _, Response},
@@ -28,7 +29,7 @@ use tokio::{sync::Semaphore, time::timeout};
 
 pub use self::format::ExportFormat;
 use self::lists::{ChangeSelection, FileSelection, List, SiteSelection};
-use crate::problem::read_failed;
+use crate::{access::disclosure::Reader, problem::read_failed};
 
 /// Exports that a process writes at once. Each has a thread, and some megabytes of memory.
 const EXPORTS_MAX: usize = 3;
@@ -70,7 +71,10 @@ async fn export<L: List + DeserializeOwned>(
     State(database): State<Store>,
     Path(format): Path<ExportFormat>,
     Query(list): Query<L>,
+    reader: Option<Extension<Reader>>,
 ) -> Result<Response, Problem> {
+    let database = database.for_reader(matches!(reader, Some(Extension(Reader::Owner))));
+
     // After the head of the response, an error has no status.
     list.check(&database).await.map_err(|error| read_failed(&error))?;
     let Ok(Ok(permit)) = timeout(PERMIT_WAIT_MAX, EXPORTS.acquire()).await else {

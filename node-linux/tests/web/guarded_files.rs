@@ -65,7 +65,10 @@ async fn only_the_owner_sees_a_reason_that_quotes_a_guarded_file() {
         let leader = leader_with(&json!({"url": url}), "url:acme/list").await;
         until("the refusal", async || leader.private_json("/v1/held-lists").await != json!([])).await;
 
-        assert!(leader.private_json("/v1/status").await.to_string().contains("hush"), "{url}");
+        for path in ["/v1/status", "/v1/feeds", "/v1/feeds/acme", "/v1/export/sites.csv"] {
+            let response = signed(browser().get(format!("{}{path}", leader.url))).send().await.unwrap();
+            assert!(response.text().await.unwrap().contains("hush"), "{url} {path}");
+        }
         for path in ["/v1/status", "/app/sites", "/v1/feeds", "/v1/feeds/acme", "/v1/export/sites.csv"] {
             assert_eq!(leader.html(path).await.contains("hush"), is_open, "{url} {path}");
         }

@@ -1,7 +1,7 @@
 //! Hides the findings about the lists of a feed with a secret.
 //!
 //! A finding may quote the supplier's answer, and that may repeat the secret. Lists of sites are open to everybody, so they
-//! hide these findings from every reader, as they hide the secret itself.
+//! hide these findings, unless they are read [for the owner](Store::for_reader).
 
 use std::collections::HashSet;
 
@@ -20,7 +20,7 @@ const HIDDEN: &str = "The page of the list's file shows the problems after a log
 /// Replaces the findings of those `runs` whose source is a feed with a secret by one that quotes nothing.
 pub(super) async fn hide_guarded(store: &Store, mut runs: Vec<(&String, &mut RunResult)>) -> Result<(), DatabaseError> {
     runs.retain(|(_, run)| !run.findings.is_empty());
-    if runs.is_empty() {
+    if runs.is_empty() || store.is_for_owner {
         return Ok(());
     }
 

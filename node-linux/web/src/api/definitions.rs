@@ -87,7 +87,7 @@ async fn list(
     Query(query): Query<DefinitionQuery>,
 ) -> Result<(HeaderMap, Json<Page<DefinitionView>>), Problem> {
     let page = match (&query.host, &query.tag) {
-        (None, None) => web.database.definitions(kind, &query).await,
+        (None, None) => web.database.for_reader(has_api_token(&web, &headers)).definitions(kind, &query).await,
         _ if kind != Kind::Site => return Err(Problem::bad_request("only sites have a host and tags")),
         (Some(_), Some(_)) => return Err(Problem::bad_request("give either a host or a tag")),
         (Some(host), None) => with_host(&web, host).await,
@@ -223,7 +223,8 @@ async fn change(
 
 async fn respond(web: &WebState, definition: Definition, has_api_token: bool) -> Result<Response, Problem> {
     // A change is committed by now, so its response must not be an error.
-    let with_run = web.database.with_runs(vec![definition.clone()]).await.ok().and_then(|mut views| views.pop());
+    let database = web.database.for_reader(has_api_token);
+    let with_run = database.with_runs(vec![definition.clone()]).await.ok().and_then(|mut views| views.pop());
     let mut view = with_run.unwrap_or_else(|| definition.into());
     hide(&mut view, has_api_token);
     web.scheduler.add_progress(std::slice::from_mut(&mut view)).await;
