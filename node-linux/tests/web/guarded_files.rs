@@ -53,6 +53,17 @@ async fn only_a_file_that_may_repeat_a_secret_needs_the_token() {
 }
 
 #[tokio::test]
+async fn removing_a_feed_opens_neither_its_files_nor_its_findings() {
+    let leader = leader_with(&json!({"url": "https://acme.example/list?key=hush"}), "url:acme/list").await;
+    until("the refusal", async || leader.private_json("/v1/held-lists").await != json!([])).await;
+    let remove = signed(browser().delete(format!("{}/v1/feeds/acme", leader.url)));
+    assert_eq!(remove.send().await.unwrap().status(), 200);
+
+    assert_eq!(statuses(&leader, false).await[0], 401);
+    assert!(!leader.html("/v1/export/sites.csv").await.contains("hush"));
+}
+
+#[tokio::test]
 async fn a_content_is_guarded_under_all_its_paths() {
     let leader = leader_with(&json!({"url": "https://acme.example/list?key=hush"}), "/copy.csv").await;
     leader.store_file(1, "url:acme/list", ANSWER.as_bytes()).await.unwrap();

@@ -12,7 +12,7 @@ use symphony_protocols::sql::DatabaseError;
 use crate::definitions::rows::Row;
 use crate::store::Store;
 
-/// A removed feed keeps its settings, and its last run.
+/// A removed feed keeps its last run, but not its settings.
 const FEEDS: &str = "SELECT revision, body FROM definitions WHERE kind = 'feed' AND state <> 'undefined'";
 
 const HIDDEN: &str = "The page of the list's file shows the problems after a login.";
@@ -25,8 +25,10 @@ pub(super) async fn hide_guarded(store: &Store, mut runs: Vec<(&String, &mut Run
     }
 
     let feeds: Vec<Row> = store.read(FEEDS, &[]).await?.all()?;
-    // The settings of a later release may have any secret.
-    let has_secret = |row: &Row| FeedSettings::deserialize(&row.body.settings).ok().is_none_or(|it| it.has_secret());
+    // A removed feed may have had a secret, and the settings of a later release may have any.
+    let has_secret = |Row { body, .. }: &Row| {
+        !body.exists() || FeedSettings::deserialize(&body.settings).ok().is_none_or(|it| it.has_secret())
+    };
     let guarded: HashSet<_> = feeds.into_iter().filter(has_secret).map(|row| row.body.name).collect();
 
     for (_, run) in runs.into_iter().filter(|(name, _)| guarded.contains(*name)) {
