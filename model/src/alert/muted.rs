@@ -65,6 +65,17 @@ pub enum MutedCause {
 pub struct MutedLimits(BTreeMap<String, MutedLimit>);
 
 impl MutedLimit {
+    /// Returns whether the limit may well be right, as `above 0.8` beside 5 % is. It gets its notice, but is no lasting problem.
+    pub fn may_be_right(&self) -> bool {
+        self.cause == MutedCause::Percentages && self.limit.may_be_fraction()
+    }
+
+    /// Returns whether no source has ever had a value for a rule without a `site`. Its source may have sent nothing yet, so
+    /// the problem gets no notice.
+    fn awaits_its_source(&self) -> bool {
+        self.cause == MutedCause::NoValue && self.site.is_none()
+    }
+
     /// Returns the name of its problem. Each problem has one notice.
     fn key(&self) -> String {
         let Self { rule, limit, site, .. } = self;
@@ -81,7 +92,7 @@ impl MutedLimit {
 impl MutedLimits {
     /// Returns the limits that are muted now.
     pub fn present(&self) -> impl Iterator<Item = &MutedLimit> {
-        self.0.values().filter(|muted| muted.ended_at_ms.is_none())
+        self.0.values().filter(|muted| muted.ended_at_ms.is_none() && !muted.may_be_right())
     }
 
     /// Returns whether a notice waits for a later search, even if no item changes until then.
@@ -96,8 +107,9 @@ impl MutedLimits {
 
         let mut news = Vec::new();
         for (key, found) in &search.found {
-            // None if the problem has had its notice.
+            // None if the problem has had its notice, or needs none.
             let untold_since_ms = earlier.remove(key).map_or(Some(now_ms), |known| known.unconfirmed_since_ms);
+            let untold_since_ms = untold_since_ms.filter(|_| !found.awaits_its_source());
             let unconfirmed_since_ms = untold_since_ms
                 .filter(|since_ms| found.cause == MutedCause::NoValue && now_ms.abs_diff(*since_ms) < CONFIRMATION_MS);
             if untold_since_ms.is_some() && unconfirmed_since_ms.is_none() {

@@ -63,10 +63,15 @@ impl NumberLimit {
         Self { level: level.unwrap_or_default().to_string(), ..self.clone() }
     }
 
+    /// Returns whether the level may be meant as a fraction of up to 100 %.
+    pub(super) fn may_be_fraction(&self) -> bool {
+        self.level().unwrap_or_default().abs() <= 1.0
+    }
+
     /// Returns whether the level seems to be in percent, while the values are fractions up to `largest`.
     pub(super) fn seems_in_percent(&self, largest: f64) -> bool {
         let level = self.level().unwrap_or_default().abs();
-        if level <= 1.0 {
+        if level < 1.0 {
             // A column of zeros says nothing against such a level.
             return largest > 0.0 && level > largest * SMALL_LEVEL_RATIO_MAX;
         }
@@ -242,7 +247,7 @@ mod tests {
     #[test]
     fn a_level_far_from_the_fractions_of_its_column_seems_to_be_in_percent() {
         for (largest, in_percent, as_fraction) in [
-            (0.45, "above 80|below 20|below -5", "above 0.8|below 0.2|above 1|below -0.05|below 0"),
+            (0.45, "above 80|below 20|below -5|above 1|below 1", "above 0.8|below 0.2|below -0.05|below 0"),
             (1.0, "above 2|below 1.5", "above 1.2|below 1"),
             (2.4, "above 150|below 50", "above 3|below 1.5"),
             (0.004, "above 0.5|above 1", "above 0.005|above 0.02"),

@@ -49,9 +49,10 @@ pub fn muted_limit_remedy(muted: &MutedLimit) -> String {
                 .to_owned()
         }
         MutedCause::Percentages => format!(
-            "If you mean {} %, write “{}”. Then look for rows that are already beyond it.",
+            "If you mean {} %, write “{}”. Then look for rows that are already beyond it.{}",
             muted.limit.words(),
-            muted.limit.as_fraction()
+            muted.limit.as_fraction(),
+            if muted.may_be_right() { " If you mean the fraction, the limit is right as it is." } else { "" }
         ),
     }
 }
@@ -79,7 +80,7 @@ impl Notices {
         paragraphs.extend(remedies);
 
         let notes = vec![Note { text: String::new(), label: "Problems", url: self.link("/app/problems") }];
-        let reason = "Symphony sends this once. The Problems page shows it for as long as it lasts.".to_owned();
+        let reason = "Symphony sends this once. The Problems page shows the limits that cannot work.".to_owned();
         Draft { subject, paragraphs, notes, reason, ..Draft::default() }.into_notice()
     }
 }

@@ -194,9 +194,9 @@ impl MutedSearch {
 
 impl Source {
     /// Returns whether the limit has nothing to judge here. If the rule chooses no item, all items count: it may choose by
-    /// the very field that is lost.
+    /// the very field that is lost. They also count if it chooses one, because a single row without a value is no problem.
     fn lacks_values(&self) -> bool {
-        if self.chosen.count > 0 { !self.has_chosen_value } else { !self.has_value }
+        if self.chosen.count > 1 { !self.has_chosen_value } else { !self.has_value }
     }
 }
 

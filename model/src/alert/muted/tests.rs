@@ -114,7 +114,8 @@ fn a_limit_lacks_values_only_if_its_source_has_items_and_none_has_one() {
 #[test]
 fn the_chosen_items_must_have_a_value_or_all_if_none_is_chosen() {
     for (rows, found) in [
-        (json!([{"boiler": true}, {"t": 4}]), 1),
+        (json!([{"boiler": true}, {"boiler": true}, {"t": 4}]), 1),
+        (json!([{"boiler": true}, {"t": 4}]), 0),
         (json!([{"boiler": true, "t": 4}, {}]), 0),
         (json!([{"t": 4}]), 0),
         (json!([{}]), 1),
@@ -182,6 +183,22 @@ fn a_level_in_percent_is_a_problem_only_for_the_workbook_with_percentages() {
         let expected = Vec::from_iter(is_muted.then_some((MutedCause::Percentages, Some("book"))));
         assert_eq!(leader.problems(&json!({"book": rows, "csv": rows})), expected, "{limit}");
     }
+}
+
+#[test]
+fn a_level_that_may_be_a_fraction_is_told_once_and_is_no_problem() {
+    let mut leader = Leader::new(Some("book"), &["fill above 0.8"]);
+    leader.percentages.entry("book".into()).or_default().add("fill", 0.05);
+    let sources = json!({"book": [{"fill": "0.05"}]});
+    assert_eq!([0, 1].map(|day| leader.search(&sources, day * DAY_MS)), [1, 0]);
+    assert_eq!(leader.muted.present().count(), 0);
+}
+
+#[test]
+fn a_rule_for_all_sources_gets_no_notice_before_its_source_has_sent_anything() {
+    let mut leader = Leader::new(None, &["t above 5"]);
+    assert_eq!([0, 1].map(|day| leader.search(&json!({"shop": [{}]}), day * DAY_MS)), [0, 0]);
+    assert!(leader.muted.present().count() == 1 && !leader.muted.awaits_confirmation());
 }
 
 #[test]
