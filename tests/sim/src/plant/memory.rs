@@ -20,14 +20,14 @@ pub(super) const PLANTS: &[Plant] = &[
         "former-member-retires-survivor",
         "A node retires as soon as a stranger remembers it.",
         &[
-            part("node/receive.rs", "receive_from_stranger", "leads: true,", ""),
+            part("node/receive.rs", "receive_from_stranger", "has_leader: true,", ""),
             part("secure/stranger.rs", "handle_stranger_reply", "&& !local.state.peers.is_full()", ""),
         ],
     )
     .found_by(Finder::Memory),
     plant(
         "old-machine-retires-cluster",
-        "A machine of an earlier founding retires several voters, although it does not lead.",
+        "A machine of an earlier founding retires several voters, although it has no leader.",
         &[part(
             "secure/retirement.rs",
             "decide",
