@@ -65,7 +65,15 @@ impl Fence for DatabaseFence {
     }
 
     async fn holder(&self, own_term: u64) -> Result<Option<Holder>, DatabaseError> {
-        self.database.holder(own_term).await
+        let Some(mut holder) = self.database.holder(own_term).await? else { return Ok(None) };
+
+        // Another program brings its own election, and has neither members nor a history by which to know its leaders. So
+        // its higher term takes the fence, as the released library promises.
+        let is_other_program = self.cluster.has_changed().is_err();
+        if is_other_program && holder.leader.token.term <= own_term {
+            holder.is_ambiguous = false;
+        }
+        Ok(Some(holder))
     }
 
     async fn rest(&self) {
