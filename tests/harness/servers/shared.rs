@@ -16,7 +16,7 @@ use super::{
 };
 
 /// Virtual hosts of the shared node. Adding one to a running node would take a second.
-const VIRTUAL_HOSTS: usize = 20;
+const VIRTUAL_HOSTS: usize = 24;
 
 static CURRENT: Mutex<Weak<Shared>> = Mutex::new(Weak::new());
 
