@@ -8,6 +8,7 @@ use std::collections::HashMap;
 use serde::Deserialize;
 use serde_json::Value;
 use symphony_model::{
+    alert::Percentages,
     feed::{ItemSummary, LastList, ListReading, PriceList, link},
     item::Money,
     number::{FeedExport, NumberColumns},
@@ -77,6 +78,11 @@ impl Store {
     /// Returns the columns with numbers of each feed, by its name.
     pub async fn number_columns(&self) -> Result<HashMap<String, NumberColumns>, DatabaseError> {
         Ok(self.last_readings().await?.filter_map(|(feed, reading)| Some((feed, reading.numbers?))).collect())
+    }
+
+    /// Returns the percentages of each feed, by its name.
+    pub async fn percentages(&self) -> Result<HashMap<String, Percentages>, DatabaseError> {
+        Ok(self.last_readings().await?.map(|(feed, reading)| (feed, reading.percentages)).collect())
     }
 
     /// Returns how the columns of each feed are exported, by its name.

@@ -1,11 +1,7 @@
 //! Remembers the muted limits, and adds the notice about new ones.
 
-use std::collections::HashMap;
-
-use serde::Deserialize;
 use symphony_model::{
-    alert::{LimitSources, MutedLimit, MutedLimits, MutedSearch, Notice, Percentages},
-    feed::LastList,
+    alert::{LimitSources, MutedLimit, MutedLimits, MutedSearch, Notice},
     notice::Subject,
     records::Token,
 };
@@ -19,12 +15,6 @@ use crate::store::Store;
 const PREFERENCE: &str = "muted_limits";
 const SOURCES_PREFERENCE: &str = "limit_sources";
 
-#[derive(Deserialize)]
-struct LastListRow {
-    feed: String,
-    list: LastList,
-}
-
 impl Store {
     /// Returns the result of the leader's last search for muted limits.
     pub async fn muted_limits(&self) -> Result<MutedLimits, DatabaseError> {
@@ -34,12 +24,6 @@ impl Store {
     /// Returns the sources in which the searches have found values.
     pub async fn limit_sources(&self) -> Result<LimitSources, DatabaseError> {
         Ok(self.preference(SOURCES_PREFERENCE).await?.unwrap_or_default())
-    }
-
-    /// Returns the percentages of each feed, by its name.
-    pub async fn percentages(&self) -> Result<HashMap<String, Percentages>, DatabaseError> {
-        let rows: Vec<LastListRow> = self.read("SELECT feed, list FROM last_lists", &[]).await?.all()?;
-        Ok(rows.into_iter().map(|row| (row.feed, row.list.reading.percentages)).collect())
     }
 
     /// Stores the result of a search, and returns what is then stored. The limits that are news share one `notice`.
