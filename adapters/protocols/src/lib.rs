@@ -9,7 +9,7 @@
 //! | `sql` | connections to PostgreSQL and SQLite: libpq's URLs, the search for the primary, TLS, poolers |
 //! | `broker` | the queue: RabbitMQ, or a table in SQLite |
 //! | `http` | server, requests, token, health, metrics, proxy |
-//! | `ftp`, `ftp_server`, `smtp`, `tls` | one protocol each |
+//! | `ftp`, `ftp_server`, `oauth`, `smtp`, `tls` | one protocol each |
 //! | `finding`, and `check` in each protocol | the trial of a server for `config check --connect` |
 //!
 //! This crate promises nothing to other programs. They use `symphony-adapters`.
@@ -25,6 +25,8 @@ pub mod direction;
 #[cfg(feature = "udp")]
 pub mod driver;
 pub mod dual_stack;
+#[cfg(any(feature = "http", feature = "smtp"))]
+mod echo;
 pub mod finding;
 pub mod free_pages;
 #[cfg(feature = "ftp")]
@@ -40,6 +42,8 @@ pub mod key_file;
 pub mod lease;
 #[cfg(feature = "http")]
 mod metric_help;
+#[cfg(feature = "http")]
+pub mod oauth;
 pub mod secret;
 #[cfg(feature = "smtp")]
 pub mod smtp;

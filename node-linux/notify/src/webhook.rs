@@ -3,7 +3,7 @@
 #[cfg(test)]
 mod tests;
 
-use reqwest::{Client, redirect};
+use reqwest::Client;
 use symphony_model::{
     alert::{
         Destination, HttpTarget, Message,
@@ -11,7 +11,7 @@ use symphony_model::{
     },
     api::IDEMPOTENCY_KEY_HEADER,
 };
-use symphony_protocols::tls::{self, Tls};
+use symphony_protocols::{http::client, tls::Tls};
 use tokio::time::timeout;
 use url::Url;
 
@@ -32,11 +32,8 @@ const WEBHOOK: Receiver<'static> = Receiver { kind: ReceiverKind::Webhook, secre
 impl WebhookClient {
     /// Returns a client, or why there is none.
     pub fn new(settings: &Tls) -> Result<Self, WebhookError> {
-        tls::install_provider();
-        let builder = Client::builder().tls_backend_preconfigured(settings.outside_web_client());
-        let builder = builder.redirect(redirect::Policy::none());
-        let builder = builder.pool_max_idle_per_host(0).user_agent(concat!("symphony/", env!("CARGO_PKG_VERSION")));
-        Ok(Self { client: builder.build().map_err(|error| WEBHOOK.failure(error))?, rooms: matrix::Rooms::default() })
+        let client = client::for_outside_servers(settings).map_err(|error| WEBHOOK.failure(error))?;
+        Ok(Self { client, rooms: matrix::Rooms::default() })
     }
 
     /// Posts the JSON of a row of the outbox, with an idempotency key.

@@ -6,6 +6,7 @@ use futures_util::future::BoxFuture;
 use reqwest::{
     Client, ClientBuilder, RequestBuilder, Response, StatusCode,
     header::{CONTENT_TYPE, LOCATION},
+    redirect,
 };
 use rustls::ClientConfig;
 use serde::de::DeserializeOwned;
@@ -73,6 +74,15 @@ pub fn build(builder: ClientBuilder, tls: &Tls) -> Result<Client, ClientError> {
     tls::install_provider();
     let config = ClientConfig::clone(&tls.client());
     builder.tls_backend_preconfigured(config).build().map_err(|error| unavailable(&error))
+}
+
+/// Builds a client for servers outside the cluster that are sent secrets, such as those of channels. It trusts the system's
+/// certificate authorities and the configured ones, and follows no redirect.
+pub fn for_outside_servers(tls: &Tls) -> reqwest::Result<Client> {
+    tls::install_provider();
+    let builder = Client::builder().tls_backend_preconfigured(tls.outside_web_client());
+    let builder = builder.redirect(redirect::Policy::none());
+    builder.pool_max_idle_per_host(0).user_agent(concat!("symphony/", env!("CARGO_PKG_VERSION"))).build()
 }
 
 /// Trusts Mozilla's list of certificate authorities.
