@@ -7,16 +7,19 @@ pub mod check;
 mod compose;
 mod folder;
 mod mismatch;
+mod oauth_fault;
 mod receipt;
 mod refusal;
 mod replies;
 mod route;
 mod server;
+mod xoauth2;
 
 use std::{
     error::Error,
     fmt, io,
     path::PathBuf,
+    sync::Arc,
     time::{Duration, SystemTime},
 };
 
@@ -25,7 +28,7 @@ use lettre::{AsyncFileTransport, AsyncTransport as _, Tokio1Executor, address::E
 use thiserror::Error;
 use tokio::time;
 
-pub use self::receipt::Receipt;
+pub use self::{oauth_fault::OauthFault, receipt::Receipt, route::token_user, xoauth2::TokenSource};
 use self::{route::Route, server::SmtpServer};
 use crate::{
     task,
@@ -153,9 +156,10 @@ pub struct Mailer {
     transport: Transport,
 }
 
+#[derive(Clone)]
 enum Transport {
     Smtp {
-        server: Box<SmtpServer>,
+        server: Arc<SmtpServer>,
         timeout: Duration,
     },
     /// Writes to this folder.
@@ -179,9 +183,19 @@ impl Mailer {
 
     /// As [`Mailer::new`], but trusts the certificate authorities of `tls`.
     pub fn with_tls(settings: &MailSettings, tls: &Tls) -> Result<Self, MailSettingsError> {
+        Self::with_tokens(settings, tls, None)
+    }
+
+    /// As [`Mailer::with_tls`]. With `tokens`, the user of the URL logs in by XOAUTH2.
+    #[doc(hidden)]
+    pub fn with_tokens(
+        settings: &MailSettings,
+        tls: &Tls,
+        tokens: Option<Arc<dyn TokenSource>>,
+    ) -> Result<Self, MailSettingsError> {
         let (from, to) = compose::parties(settings)?;
-        let transport = match Route::parse(&settings.url, tls)? {
-            Route::Smtp(server) => Transport::Smtp { server, timeout: settings.timeout },
+        let transport = match Route::parse(&settings.url, tls, tokens)? {
+            Route::Smtp(server) => Transport::Smtp { server: server.into(), timeout: settings.timeout },
             Route::Files(folder) => {
                 std::fs::create_dir_all(&folder)
                     .map_err(|source| MailSettingsError::Folder { folder: folder.clone(), source })?;
@@ -189,6 +203,24 @@ impl Mailer {
             }
         };
         Ok(Self { from, to, transport })
+    }
+
+    /// Returns a mailer with another [timeout](MailSettings::timeout). Both use the same tokens.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_timeout(&self, timeout: Duration) -> Self {
+        let transport = match self.transport.clone() {
+            Transport::Smtp { server, .. } => Transport::Smtp { server, timeout },
+            files @ Transport::Files(..) => files,
+        };
+        Self { from: self.from.clone(), to: self.to.clone(), transport }
+    }
+
+    /// Returns the configured recipients.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn recipients(&self) -> Vec<String> {
+        self.to.iter().map(ToString::to_string).collect()
     }
 
     /// Sends a mail to all recipients. Returns when the server has accepted it.

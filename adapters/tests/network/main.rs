@@ -18,6 +18,7 @@ mod ftp_client_hostile;
 mod ftp_server;
 mod http_server;
 mod mailer;
+mod oauth;
 mod web_client;
 mod while_leading;
 

@@ -43,7 +43,7 @@ pub(crate) fn layer(variables: &[(OsString, OsString)], problems: &mut Vec<Probl
             continue;
         };
         let entry = TableEntry::new(origin.clone(), Value::Text(value.to_owned()));
-        tree::set(&mut layer, &section.to_lowercase(), &key.to_lowercase(), entry);
+        tree::set(&mut layer, &section.to_lowercase(), &key.to_lowercase(), SEPARATOR, entry);
     }
     layer
 }

@@ -79,6 +79,9 @@ impl Sources {
         ConfigError::check(validate::problems(&config, &tree, self.role))?;
         warnings.extend(config.scraper.sites.iter_mut().filter_map(Site::take_account));
         warnings.extend(definition::placeholders(&config));
+        if config.mail.oauth.is_some() && config.mail.url.is_none() {
+            warnings.push("[mail.oauth] has no effect in this process, because mail.url is not set".to_owned());
+        }
         Ok(Loaded { config, tree, warnings })
     }
 
@@ -128,8 +131,18 @@ impl Loaded {
             let Value::Table(keys) = &entry.node.value else { continue };
             for (key, entry) in keys {
                 let value = shown.get(section).and_then(|section| section.get(key));
-                let value = value.map(toml::Value::to_string).unwrap_or_default();
-                origins.push((format!("{section}.{key}"), value, entry.node.origin.brief()));
+                match &entry.node.value {
+                    Value::Table(inner) if tree::is_subsection(section, key) => {
+                        origins.extend(inner.iter().map(|(name, entry)| {
+                            let value = value.and_then(|table| table.get(name)).map(toml::Value::to_string);
+                            (format!("{section}.{key}.{name}"), value.unwrap_or_default(), entry.node.origin.brief())
+                        }));
+                    }
+                    _ => {
+                        let value = value.map(toml::Value::to_string).unwrap_or_default();
+                        origins.push((format!("{section}.{key}"), value, entry.node.origin.brief()));
+                    }
+                }
             }
         }
         origins.into_iter().map(|(key, value, origin)| (key, without_accounts(&value), origin)).collect()
@@ -191,7 +204,7 @@ fn flags(settings: &[Setting], problems: &mut Vec<Problem>) -> Table {
             continue;
         };
         let value = if setting.value.is_empty() { Value::Unset } else { Value::Text(setting.value.clone()) };
-        tree::set(&mut layer, section, key, TableEntry::new(origin, value));
+        tree::set(&mut layer, section, key, ".", TableEntry::new(origin, value));
     }
     layer
 }
@@ -216,9 +229,13 @@ fn check_each(layer: &Table, problems: &mut Vec<Problem>) {
         }
         for (key, entry) in keys {
             let known_key = known_keys::keys(name).contains(&key.as_str());
-            if !(known_key && matches!(entry.node.value, Value::Unset)) {
-                check(name, only(Table::from([(key.clone(), entry.clone())])));
+            let mut entry = entry.clone();
+            match &mut entry.node.value {
+                Value::Unset if known_key => continue,
+                Value::Table(inner) => inner.retain(|_, entry| !matches!(entry.node.value, Value::Unset)),
+                _ => {}
             }
+            check(name, only(Table::from([(key.clone(), entry)])));
         }
     }
 }

@@ -1,10 +1,13 @@
 //! Settings of the mailer, from the configuration.
 
 use percent_encoding::percent_decode_str;
-use symphony_protocols::smtp::{self, MailSettings};
+use symphony_protocols::{
+    oauth,
+    smtp::{self, MailSettings},
+};
 use url::Url;
 
-use crate::Mail;
+use crate::{Mail, MailOauth};
 
 /// Returns the settings of the mailer, if `mail.url` is set.
 pub fn mail_client(mail: &Mail) -> Option<MailSettings> {
@@ -23,6 +26,19 @@ pub fn mail_client(mail: &Mail) -> Option<MailSettings> {
 /// account send only under that address.
 pub fn is_sender(account: &str) -> bool {
     smtp::is_address(account) && account.rsplit_once('@').is_some_and(|(_, domain)| domain.contains('.'))
+}
+
+impl MailOauth {
+    /// Returns each key whose value is wrong, with the reason. No reason quotes a value.
+    pub fn mistakes(&self) -> impl Iterator<Item = (&'static str, &'static str)> + use<> {
+        let missing = |text: &str| text.trim().is_empty().then_some("must be set for a login with OAuth");
+        let keys = [
+            ("token_url", missing(&self.token_url).or(oauth::token_url(&self.token_url).err())),
+            ("client_id", missing(&self.client_id)),
+            ("client_secret", missing(self.client_secret.expose())),
+        ];
+        keys.into_iter().filter_map(|(key, reason)| Some((key, reason?)))
+    }
 }
 
 #[cfg(test)]

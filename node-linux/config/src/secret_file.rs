@@ -7,7 +7,7 @@ use crate::{
     known_keys,
     path::Path,
     text_file,
-    tree::{Table, TableEntry, Value},
+    tree::{self, Table, TableEntry, Value},
 };
 
 /// Largest file, in bytes.
@@ -15,13 +15,18 @@ const SIZE_MAX: u64 = 64 << 10;
 
 const SUFFIX: &str = "_file";
 
-/// Replaces every `key_file` of a section, a rule, a site, a feed and their headers by `key` with the content of the file,
-/// without newlines at its end.
+/// Replaces every `key_file` of a section, a subsection, a rule, a site, a feed and their headers by `key` with the content
+/// of the file, without newlines at its end.
 pub(crate) fn resolve(layer: &mut Table, problems: &mut Vec<Problem>) {
     for (section, entry) in layer.iter_mut() {
         let Value::Table(keys) = &mut entry.node.value else { continue };
         for key in known_keys::keys(section) {
             resolve_key(keys, key, &Path::default().key(section), problems);
+            if tree::is_subsection(section, key)
+                && let Some(Value::Table(inner)) = keys.get_mut(*key).map(|entry| &mut entry.node.value)
+            {
+                resolve_all(inner, &Path::new(section, key), problems);
+            }
         }
     }
     for (path, table) in tables(layer.get_mut("alerts"), &Path::default().key("alerts")) {

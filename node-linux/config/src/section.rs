@@ -30,7 +30,7 @@ use url::Url;
 pub use self::{
     floating::FloatingAddress,
     node::{CheckScope, Member, MemberKind, Node},
-    notices::{FileMails, LeaderMails, Mail, Monitor},
+    notices::{FileMails, LeaderMails, Mail, MailOauth, Monitor},
     retention::RetentionSettings,
     scraper::Scraper,
     site::{Field, FieldKind, Site},

@@ -111,6 +111,49 @@ fn a_lease_that_is_too_short_for_an_address_is_refused_with_values_that_work() {
     load("'2.5s'", "'5.0s'").unwrap();
 }
 
+const OAUTH: &str = "[mail]\nurl = 'smtp://me@a.example'\nto = ['me@a.example']\n\
+                     [mail.oauth]\ntoken_url = 'https://id.example'\nclient_id = 'app'\nclient_secret = 'hunter2'\n";
+
+#[test]
+fn each_key_of_oauth_can_come_from_another_source() {
+    let folder = tempfile::tempdir().unwrap();
+    let [file, secret] = ["symphony.toml", "secret"].map(|name| folder.path().join(name));
+    std::fs::write(&file, format!("{OAUTH}scope = 'mail'")).unwrap();
+    std::fs::write(&secret, "hunter3\r\n").unwrap();
+    let sources = Sources {
+        file: Some(file),
+        variables: vec![("SYMPHONY_MAIL__OAUTH__CLIENT_SECRET_FILE".into(), secret.into())],
+        settings: [set("mail.oauth.client_id", "7").settings, set("mail.oauth.scope", "").settings].concat(),
+        role: None,
+    };
+
+    let loaded = sources.load().unwrap();
+    let client_secret = "hunter3".to_owned().into();
+    let expected =
+        MailOauth { token_url: "https://id.example".into(), client_id: "7".into(), client_secret, scope: None };
+    assert_eq!(loaded.config.mail.oauth, Some(expected));
+    let (_, value, origin) = loaded.origins().into_iter().find(|(key, ..)| key == "mail.oauth.client_secret").unwrap();
+    assert!(value.contains("[secret]") && origin.contains("CLIENT_SECRET_FILE"), "{value} {origin}");
+}
+
+#[test]
+fn a_wrong_login_by_oauth_is_refused_without_its_secret() {
+    for (right, wrong, key) in [
+        ("https:", "http:", "mail.oauth.token_url"),
+        ("//id", "//app:hunter2@id", "mail.oauth.token_url"),
+        ("client_id = 'app'", "", "mail.oauth.client_id"),
+        ("client_secret", "secret", "mail.oauth.secret"),
+        ("client_secret", "client_secret_file", "mail.oauth.client_secret_file"),
+        ("'hunter2'", "hunter2", "FILE:7"),
+        ("//me@", "//me:hunter2@", "mail.url"),
+        ("//me@", "//", "mail.url"),
+        ("example'\nto", "example?tls=none'\nto", "mail.url"),
+    ] {
+        let error = load_text(&OAUTH.replace(right, wrong)).unwrap_err();
+        assert!(error.contains(key) && !error.contains("hunter2"), "{wrong}: {error}");
+    }
+}
+
 #[test]
 fn the_example_is_the_default() {
     let mut example = load_text(EXAMPLE).unwrap();
@@ -125,7 +168,7 @@ fn the_example_names_every_key_under_its_section() {
         let body = rest.split("\n[").next().unwrap();
         for key in known_keys::keys(section) {
             let shown = body.lines().any(|line| line.trim_start_matches("# ").starts_with(&format!("{key} = ")));
-            assert!(shown, "{section}.{key}");
+            assert!(shown || body.contains(&format!("# [{section}.{key}]\n")), "{section}.{key}");
         }
     }
 }

@@ -91,13 +91,25 @@ pub(crate) fn from_file(document: DeTable<'_>, source: &Arc<Source>) -> Table {
     to_table(document, &|span| Origin::File(Place::new(source, Some(span))))
 }
 
-/// Sets `section.key` in a layer.
-pub(crate) fn set(layer: &mut Table, section: &str, key: &str, entry: TableEntry) {
+/// Returns whether a key is a *subsection*: a table whose keys are set and merged one by one, like those of a section.
+pub(crate) fn is_subsection(section: &str, key: &str) -> bool {
+    (section, key) == ("mail", "oauth")
+}
+
+/// Sets `section.key` in a layer. In `key`, `separator` follows the name of a subsection.
+pub(crate) fn set(layer: &mut Table, section: &str, key: &str, separator: &str, entry: TableEntry) {
+    let inner = key.split_once(separator).filter(|(name, _)| is_subsection(section, name));
+    let is_whole_subsection = is_subsection(section, key);
     let section = layer
         .entry(section.to_owned())
         .or_insert_with(|| TableEntry::new(entry.key.clone(), Value::Table(Table::new())));
-    if let Value::Table(table) = &mut section.node.value {
-        table.insert(key.to_owned(), entry);
+    let Value::Table(table) = &mut section.node.value else { return };
+    match inner {
+        Some((subsection, key)) => set(table, subsection, key, separator, entry),
+        None if is_whole_subsection => {
+            drop(table.insert(key.to_owned(), TableEntry { node: entry.node.parsed(), ..entry }))
+        }
+        None => drop(table.insert(key.to_owned(), entry)),
     }
 }
 
@@ -110,14 +122,14 @@ pub(crate) fn keys<'a>(root: &'a Table, section: &str) -> impl Iterator<Item = &
     keys.into_iter().flat_map(Table::keys)
 }
 
-/// Lays `stronger` over `weaker`, key by key of each section.
+/// Lays `stronger` over `weaker`, key by key of each section and subsection.
 pub(crate) fn merge(weaker: &mut Table, stronger: Table) {
     for (section, entry) in stronger {
         let Value::Table(keys) = entry.node.value else {
             weaker.insert(section, entry);
             continue;
         };
-        let below = weaker.entry(section).or_insert_with(|| TableEntry {
+        let below = weaker.entry(section.clone()).or_insert_with(|| TableEntry {
             key: entry.key,
             node: TreeNode { value: Value::Table(Table::new()), ..entry.node },
         });
@@ -125,6 +137,8 @@ pub(crate) fn merge(weaker: &mut Table, stronger: Table) {
         for (key, entry) in keys {
             if matches!(entry.node.value, Value::Unset) {
                 below.remove(&key);
+            } else if is_subsection(&section, &key) {
+                merge(below, Table::from([(key, entry)]));
             } else {
                 below.insert(key, entry);
             }

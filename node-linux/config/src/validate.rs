@@ -9,10 +9,11 @@ pub(crate) mod text;
 
 use std::collections::BTreeSet;
 
-use symphony_protocols::ftp::FtpAddress;
+use symphony_protocols::{ftp::FtpAddress, smtp};
+use url::Url;
 
 use crate::{
-    Config, FtpTls, Role,
+    Config, FtpTls, MailOauth, Role,
     error::Problem,
     origin::Origin,
     path::Path,
@@ -33,7 +34,7 @@ pub(crate) fn problems(config: &Config, tree: &Table, role: Option<Role>) -> Vec
     api(&mut check, config, role);
     web_and_manager(&mut check, config);
     ftp(&mut check, config, role);
-    mail(&mut check, config);
+    mail(&mut check, config, role);
     monitor(&mut check, config);
     alerts::check(&mut check, &config.alerts);
     feeds::check(&mut check, config);
@@ -181,11 +182,22 @@ fn ftp(check: &mut Check<'_>, config: &Config, role: Option<Role>) {
     }
 }
 
-fn mail(check: &mut Check<'_>, config: &Config) {
+fn mail(check: &mut Check<'_>, config: &Config, role: Option<Role>) {
     let mail = &config.mail;
     check.require(!mail.fault_after.is_zero(), &Path::new("mail", "fault_after"), "must be above 0");
+    // Other roles may share the file, and lack the variables that complete it.
+    if mail.url.is_some() || role == Some(Role::Manager) {
+        for (key, reason) in mail.oauth.iter().flat_map(MailOauth::mistakes) {
+            check.secret_problem(&Path::new("mail", "oauth").key(key), reason);
+        }
+    }
     let Some(url) = &mail.url else { return };
     if let Err(message) = text::url(url.expose(), &["smtp", "smtps"], &["file"]) {
+        check.secret_problem(&Path::new("mail", "url"), message);
+    } else if mail.oauth.is_some()
+        && let Some(url) = Url::parse(url.expose()).ok().filter(|url| url.scheme() != "file")
+        && let Err(message) = smtp::token_user(&url)
+    {
         check.secret_problem(&Path::new("mail", "url"), message);
     }
     check.accept(text::mail_address(&mail.from), &Path::new("mail", "from"));

@@ -1,6 +1,9 @@
 //! Knows where notices go: the mail server of the Settings page or else that of `[mail]`, and the channels for problems.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
 
 use symphony_model::alert::Recipients;
 use symphony_pipeline::{
@@ -24,17 +27,30 @@ pub(crate) struct Destinations {
     /// The server of `[mail]`.
     pub(crate) configured: Option<Arc<Mailer>>,
     /// Also trusts the public authorities, for the mail server of the Settings page.
-    pub(crate) outside_tls: Tls,
+    outside_tls: Tls,
+    /// The latest mail server of the Settings page. All tasks use its mailer, so that they share one token.
+    latest: Arc<Mutex<Option<ServerWithMailer>>>,
     /// The receivers in the state file; none until that is read.
     pub(crate) remembered: watch::Sender<Option<KnownReceivers>>,
     /// The receivers in the database; none until it has answered.
     pub(crate) stored: watch::Sender<Option<KnownReceivers>>,
 }
 
+struct ServerWithMailer {
+    server: MailServer,
+    mailer: Arc<Mailer>,
+}
+
 impl Destinations {
     pub(crate) fn new(configured: Option<Mailer>, outside_tls: Tls) -> Self {
         let configured = configured.map(Arc::new);
-        Self { configured, outside_tls, remembered: watch::Sender::default(), stored: watch::Sender::default() }
+        Self {
+            configured,
+            outside_tls,
+            latest: Arc::default(),
+            remembered: watch::Sender::default(),
+            stored: watch::Sender::default(),
+        }
     }
 
     /// Returns the receivers of the database, or those of the state file until the database has answered.
@@ -62,7 +78,7 @@ impl Destinations {
     /// Returns the client of the mail server that counts; none if there is no server.
     pub(crate) fn mailer(&self, stored: Option<&MailServer>) -> Option<Result<Arc<Mailer>, MailSettingsError>> {
         match stored {
-            Some(server) => Some(Mailer::with_tls(&server.settings(), &self.outside_tls).map(Arc::new)),
+            Some(server) => Some(self.mailer_of(server)),
             None => self.configured.clone().map(Ok),
         }
     }
@@ -73,6 +89,16 @@ impl Destinations {
         let mut receivers = Recipients::default().split(stored.channels.iter(), Duration::ZERO);
         receivers.retain(|receiver| has_mail_server || receiver.destination.is_some());
         receivers
+    }
+
+    fn mailer_of(&self, server: &MailServer) -> Result<Arc<Mailer>, MailSettingsError> {
+        let mut latest = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(latest) = latest.as_ref().filter(|latest| latest.server == *server) {
+            return Ok(Arc::clone(&latest.mailer));
+        }
+        let mailer = Arc::new(server.account().mailer(&self.outside_tls)?);
+        *latest = Some(ServerWithMailer { server: server.clone(), mailer: Arc::clone(&mailer) });
+        Ok(mailer)
     }
 
     async fn read(&self, database: &Store) -> Result<(), DatabaseError> {

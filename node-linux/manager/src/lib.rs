@@ -45,6 +45,7 @@ mod webhooks;
 mod write_check;
 
 use symphony_config::{self as config, Config};
+use symphony_notify::MailAccount;
 use symphony_pipeline::{ManagerError, PipelineError, changes, items, leader_api::LeaderApi, open_database};
 use symphony_protocols::{
     broker,
@@ -140,5 +141,5 @@ pub async fn run(
 
 /// Returns the mailer, if `mail.url` is set.
 pub fn mailer(mail: &config::Mail, tls: &Tls) -> Result<Option<Mailer>, PipelineError> {
-    Ok(config::mail_client(mail).map(|settings| Mailer::with_tls(&settings, tls)).transpose()?)
+    Ok(MailAccount::from_config(mail).map(|account| account.mailer(tls)).transpose()?)
 }

@@ -409,7 +409,7 @@ impl Startup {
             scrapers: ScraperPreviews::new(scrapers, tls, bearer)?,
             config: config.clone(),
             tls: tls.clone(),
-            outside_tls: self.faults.destinations.outside_tls.clone(),
+            destinations: self.faults.destinations.clone(),
             database: database.clone(),
             client: self.client.clone(),
             known_leader: self.known_leader.clone(),

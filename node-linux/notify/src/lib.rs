@@ -6,6 +6,7 @@
 //!   says whether a price is good, and `line::offers` describes offers.
 //! - `webhook`: posts a row of the outbox. `receiver` and `refusal` read the response.
 //! - `services`: the request of each notification service, in a file of its name. `escape` keeps a shop's words as text.
+//! - `mail`: the mailer of an account, with its tokens.
 //! - `sample`, `dry_run`: try a channel or a rule.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
@@ -17,6 +18,7 @@ mod file_notices;
 mod limit_notices;
 mod line;
 mod list_notices;
+mod mail;
 mod notices;
 mod product_notices;
 mod receiver;
@@ -34,6 +36,7 @@ pub use self::{
     limit_notices::{describe_muted_limit, muted_limit_remedy},
     line::Line,
     list_notices::{describe_list_state, list_page},
+    mail::MailAccount,
     notices::Notices,
     product_notices::product_page,
     text::{describe_pages, encoded, many},

@@ -9,7 +9,7 @@ use symphony_model::{
     change::ChangeSummary,
 };
 use symphony_protocols::{
-    smtp::{MailSettings, Mailer, OutgoingMail},
+    smtp::{Mailer, OauthFault, OutgoingMail},
     tls::Tls,
     unix_time::now_ms,
 };
@@ -23,7 +23,7 @@ use crate::{Notices, webhook::WebhookClient};
 /// # Errors
 /// A text with the error of each channel that has failed, and with the channels that have got the sample.
 pub async fn send(
-    mail: Result<MailSettings, &'static str>,
+    mail: Result<&Mailer, &str>,
     tls: &Tls,
     notices: &Notices,
     channels: &[Recipients],
@@ -34,9 +34,7 @@ pub async fn send(
     alert.change.id = 0;
     let mut sent = Vec::new();
     let mut failures = Vec::new();
-    for outcome in
-        join_all(channels.iter().map(|channel| send_one(mail.clone(), tls, notices, channel, alert.clone()))).await
-    {
+    for outcome in join_all(channels.iter().map(|channel| send_one(mail, tls, notices, channel, alert.clone()))).await {
         match outcome {
             Ok(outcome) => sent.push(outcome),
             Err(error) => failures.push(error.to_string()),
@@ -51,7 +49,7 @@ pub async fn send(
 }
 
 async fn send_one(
-    mail: Result<MailSettings, &'static str>,
+    mail: Result<&Mailer, &str>,
     tls: &Tls,
     notices: &Notices,
     channel: &Recipients,
@@ -70,14 +68,19 @@ async fn send_one(
         WebhookClient::new(tls)?.post(&destination.into(), &id, text.body).await?;
         return Ok(format!("sent to {}", destination.service.name()));
     }
-    let settings = mail?;
+    let mailer = mail?;
     let mail = OutgoingMail { id, subject: format!("Sample: {}", text.subject), text: text.body };
-    Mailer::with_tls(&settings, tls)?
-        .send_except(&mail, &envelope.to, envelope.html.as_deref(), &[])
-        .await?
-        .result()?;
-    let to = if envelope.to.is_empty() { &settings.to } else { &envelope.to };
+    let sent = mailer.send_except(&mail, &envelope.to, envelope.html.as_deref(), &[]).await;
+    sent.map_err(|error| with_remedy(error.to_string()))?.result()?;
+    let to = if envelope.to.is_empty() { mailer.recipients() } else { envelope.to };
     Ok(format!("sent to {}", to.join(", ")))
+}
+
+fn with_remedy(error: String) -> String {
+    match OauthFault::find(&error) {
+        Some(fault) => format!("{}. {}", error.trim_end_matches('.'), fault.remedy()),
+        None => error,
+    }
 }
 
 fn invented() -> serde_json::Result<Alert> {

@@ -2,9 +2,9 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use symphony_config::{Mistake, http_url, is_sender, without_secrets};
+use symphony_config::{MailOauth, Mistake, http_url, is_sender, without_secrets};
 use symphony_model::secret::PLACEHOLDER;
-use symphony_notify::encoded;
+use symphony_notify::{MailAccount, encoded};
 use symphony_protocols::smtp::{self, MailSettings};
 
 /// How times and links are written.
@@ -37,6 +37,25 @@ pub struct MailServer {
     /// The recipients.
     #[schemars(length(min = 1))]
     pub to: Vec<String>,
+    /// The login by OAuth, in the place of a password. `user` is then the mailbox.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub oauth: Option<OauthClient>,
+}
+
+/// An application that logs in to the mail server with OAuth 2 client credentials.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct OauthClient {
+    /// The provider's token endpoint, with `https://`.
+    #[schemars(length(min = 1))]
+    pub token_url: String,
+    /// The application's id.
+    #[schemars(length(min = 1))]
+    pub client_id: String,
+    /// Its secret. `[secret]` stands for the stored one.
+    #[schemars(length(min = 1))]
+    pub client_secret: String,
+    /// What the tokens are for; by default SMTP at Microsoft 365.
+    pub scope: Option<String>,
 }
 
 /// How the connection to a mail server is encrypted.
@@ -74,13 +93,13 @@ impl MailServer {
     /// The key under which the database stores these settings.
     pub const NAME: &str = symphony_store::MAIL_SERVER;
 
-    /// Checks the values, and takes the password of `before` for the placeholder.
+    /// Checks the values, and takes the secret of `before` for the placeholder. Returns the server as it is stored.
     pub fn checked(mut self, before: Option<Self>) -> Result<Self, Mistake> {
         if url::Host::parse(&self.host).is_err() {
             return Err(Mistake::new("host", "expected a name such as smtp.example.org, without scheme and port"));
         } else if self.to.is_empty() {
             return Err(Mistake::new("to", "name at least one address"));
-        } else if self.user.is_some() != self.password.is_some() {
+        } else if self.oauth.is_none() && self.user.is_some() != self.password.is_some() {
             return Err(Mistake::new("password", "give both user and password, or neither"));
         }
         let addresses = self.to.iter().map(|to| ("to", to)).chain(self.from.iter().map(|from| ("from", from)));
@@ -88,7 +107,11 @@ impl MailServer {
             let reason = format!("{text:?} is not a mail address such as name@example.org");
             return Err(Mistake::new(key, without_secrets(&reason)));
         }
+        if let Some(oauth) = self.oauth.take() {
+            return self.with_oauth(oauth, before);
+        }
         if self.password.as_deref() == Some(PLACEHOLDER) {
+            let before = before.filter(|before| before.oauth.is_none());
             let is_as_safe =
                 |before: &Self| self.encryption != Encryption::None || before.encryption == Encryption::None;
             let kept =
@@ -100,13 +123,47 @@ impl MailServer {
         Ok(self)
     }
 
-    /// Replaces the password by the placeholder.
+    /// Replaces the secret by the placeholder.
     pub fn hidden(self) -> Self {
-        Self { password: self.password.as_ref().map(|_| PLACEHOLDER.to_owned()), ..self }
+        let password = self.password.filter(|_| self.oauth.is_none()).map(|_| PLACEHOLDER.to_owned());
+        let oauth = self.oauth.map(|oauth| OauthClient { client_secret: PLACEHOLDER.to_owned(), ..oauth });
+        Self { password, oauth, ..self }
     }
 
-    /// Returns the settings of the SMTP client.
-    pub fn settings(&self) -> MailSettings {
+    /// Returns the server with its login.
+    pub fn account(&self) -> MailAccount {
+        MailAccount { settings: self.settings(), oauth: self.oauth.clone().map(MailOauth::from) }
+    }
+
+    /// Checks a login by OAuth, and adds it. It takes the place of a stored password.
+    fn with_oauth(self, mut oauth: OauthClient, before: Option<Self>) -> Result<Self, Mistake> {
+        if !matches!(self.password.as_deref(), None | Some("" | PLACEHOLDER)) {
+            return Err(Mistake::new(
+                "password",
+                "give either a password or the values for OAuth, and empty the other",
+            ));
+        } else if self.user.as_deref().is_none_or(str::is_empty) {
+            return Err(Mistake::new("user", "a login with OAuth needs the address of the mailbox"));
+        } else if self.encryption == Encryption::None {
+            return Err(Mistake::new("encryption", "a token travels only over TLS; choose STARTTLS or TLS"));
+        } else if let Some((key, reason)) = MailOauth::from(oauth.clone()).mistakes().next() {
+            return Err(Mistake::new(format!("oauth.{key}"), reason));
+        }
+
+        if oauth.client_secret == PLACEHOLDER {
+            // Another mail server would get the tokens, which open the mailbox too.
+            let before = before.filter(|before| before.host == self.host).and_then(|before| before.oauth);
+            let kept = before.filter(|before| before.token_url == oauth.token_url);
+            let reason = "it is not used for another tenant or mail server; give it again";
+            oauth.client_secret = kept.ok_or(Mistake::new("oauth.client_secret", reason))?.client_secret;
+        }
+
+        // Release 0.2.6 ignores `oauth`. Without a password, its managers would send without a login, and use up the attempts
+        // of each mail. They refuse an empty password, and then leave the outbox to the other managers.
+        Ok(Self { password: Some(String::new()), oauth: Some(oauth), ..self })
+    }
+
+    fn settings(&self) -> MailSettings {
         let (scheme, query) = match self.encryption {
             Encryption::Starttls => ("smtp", "?tls=required"),
             Encryption::Tls => ("smtps", ""),
@@ -125,9 +182,16 @@ impl MailServer {
     }
 }
 
+impl From<OauthClient> for MailOauth {
+    fn from(OauthClient { token_url, client_id, client_secret, scope }: OauthClient) -> Self {
+        Self { token_url, client_id, client_secret: client_secret.into(), scope }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
+    use symphony_protocols::tls::Tls;
 
     use super::*;
 
@@ -145,6 +209,58 @@ mod tests {
             "smtp://me%40a:p%40ss%20%2F%2B%3A@a.example:2525?tls=required"
         );
         assert!(edit(json!({"host": "b.example"})).is_err() && edit(json!({"encryption": "none"})).is_err());
+    }
+
+    /// Returns the keys of a login by OAuth, after `change`.
+    fn oauth(change: impl FnOnce(&mut Value)) -> MailServer {
+        let client = json!({"token_url": "https://id.example/a", "client_id": "app", "client_secret": "hush"});
+        let mut keys = json!({"password": null, "oauth": client});
+        change(&mut keys);
+        server(&keys)
+    }
+
+    #[test]
+    fn a_stored_client_secret_is_hidden_and_goes_only_where_it_went_before() {
+        let stored = oauth(|_| ()).checked(None).unwrap();
+        let shown = json!(stored.clone().hidden());
+        assert!(shown["password"].is_null() && !shown.to_string().contains("hush"), "{shown}");
+
+        let edit = |server: MailServer| server.hidden().checked(Some(stored.clone()));
+        assert!(edit(stored.clone()).unwrap() == stored);
+        assert!(edit(oauth(|keys| keys["host"] = json!("b.example"))).is_err());
+        assert!(edit(oauth(|keys| keys["oauth"]["token_url"] = json!("https://id.example/b"))).is_err());
+    }
+
+    #[test]
+    fn a_login_by_oauth_needs_a_mailbox_and_tls_and_no_password() {
+        for (key, server) in [
+            ("user", oauth(|keys| keys["user"] = json!(null))),
+            ("password", oauth(|keys| keys["password"] = json!("typed"))),
+            ("encryption", oauth(|keys| keys["encryption"] = json!("none"))),
+            ("oauth.token_url", oauth(|keys| keys["oauth"]["token_url"] = json!("http://id.example"))),
+            ("oauth.client_secret", oauth(|keys| keys["oauth"]["client_secret"] = json!(""))),
+        ] {
+            assert_eq!(server.checked(None).err().unwrap().key.as_deref(), Some(key));
+        }
+    }
+
+    #[test]
+    fn a_change_of_the_login_forgets_the_former_secret() {
+        let with_password = server(&json!({}));
+        let with_oauth =
+            oauth(|keys| keys["password"] = json!(PLACEHOLDER)).checked(Some(with_password.clone())).unwrap();
+        assert!(!json!(with_oauth).to_string().contains("p@ss"));
+
+        assert!(with_password.clone().hidden().checked(Some(with_oauth.clone())).is_err());
+        assert!(with_password.clone().checked(Some(with_oauth)).unwrap() == with_password);
+    }
+
+    #[test]
+    fn a_manager_that_ignores_oauth_gets_no_mailer() {
+        let tls = Tls::new(None).unwrap();
+        let stored = oauth(|_| ()).checked(None).unwrap();
+        assert!(stored.account().mailer(&tls).is_ok());
+        assert!(MailServer { oauth: None, ..stored }.account().mailer(&tls).is_err());
     }
 
     #[test]

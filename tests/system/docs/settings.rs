@@ -93,6 +93,7 @@ pub(super) fn the_settings_are_those_of_the_program() {
             blocks.insert(name.clone(), section(&program, &example, &name));
         }
     }
+    blocks.insert("mail.oauth".to_owned(), section(&program, &example, "mail.oauth"));
     for nested in &NESTED {
         blocks.insert(nested.name.to_owned(), nested_table(&program, &example, nested));
     }
@@ -106,12 +107,13 @@ fn section(program: &Program, example: &Example, name: &str) -> String {
     let heading = example.comment(name);
 
     let mut rows = Vec::new();
-    for key in program.keys(&frame) {
+    // That subsection has a table of its own.
+    for key in program.keys(&frame).into_iter().filter(|key| key != "oauth") {
         let comment = example.comment(&format!("{name}.{key}"));
         let kind = program.kind(&frame, &key);
         let default = default(comment, &kind, defaults.get(&key));
         let roles = comment.roles.as_ref().or(heading.roles.as_ref()).unwrap_or_else(|| panic!("{name}: no roles"));
-        let variable = format!("SYMPHONY_{name}__{key}").to_uppercase();
+        let variable = format!("SYMPHONY_{name}__{key}").replace('.', "__").to_uppercase();
         let meaning = meaning(comment, &default);
         rows.push([format!("`{name}.{key}`<br>`{variable}`"), kind, default, roles.clone(), meaning]);
     }

@@ -1,25 +1,25 @@
 //! Tries a mail server as the manager would, and sends no mail.
 
-use std::{path::Path, time::Duration};
+use std::{path::Path, sync::Arc, time::Duration};
 
 use lettre::{Address, address::Envelope};
 use rustix::fs::{Access, access};
 use tokio::time::timeout;
 
 use super::{
-    MailError, MailSettings, MailSettingsError, compose,
+    MailError, MailSettings, MailSettingsError, OauthFault, TokenSource, compose,
     receipt::RefusedRecipient,
     route::Route,
-    server::{SmtpServer, TlsMode, quit},
+    server::{Login, SmtpServer, TlsMode, quit},
 };
 use crate::{finding::Finding, tls::Tls};
 
 /// Longest trial.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Tries login, sender and each recipient.
-pub async fn check(settings: &MailSettings, tls: &Tls) -> Vec<Finding> {
-    let read = || Ok::<_, MailSettingsError>((Route::parse(&settings.url, tls)?, compose::parties(settings)?));
+/// Tries login, sender and each recipient. With `tokens`, the login is by XOAUTH2.
+pub async fn check(settings: &MailSettings, tls: &Tls, tokens: Option<Arc<dyn TokenSource>>) -> Vec<Finding> {
+    let read = || Ok::<_, MailSettingsError>((Route::parse(&settings.url, tls, tokens)?, compose::parties(settings)?));
     let (server, from, to) = match read() {
         Ok((Route::Smtp(server), (from, to))) => (server, from.email, to.into_iter().map(|to| to.email).collect()),
         Ok((Route::Files(folder), _)) => return vec![folder_finding(Path::new(&folder))],
@@ -44,7 +44,11 @@ async fn converse(
     to: Vec<Address>,
     findings: &mut Vec<Finding>,
 ) -> Result<(), Finding> {
-    let fault = |remedy: &'static str| move |error: MailError| Finding::fault(error.reason(), remedy);
+    let fault = |usual: &'static str| {
+        move |error: MailError| {
+            Finding::fault(error.reason(), OauthFault::find(error.reason()).map_or(usual, OauthFault::remedy))
+        }
+    };
     let (mut connection, name) = server.greet(TIMEOUT).await.map_err(fault(
         "Check host, port and encryption in `mail.url`. A private certificate authority belongs into `tls.ca`.",
     ))?;
@@ -53,14 +57,22 @@ async fn converse(
         "connected to {}, port {}, {encryption} TLS, as {name}",
         server.host, server.port
     )));
-    server.log_in(&mut connection).await.map_err(fault(
-        "Check user and password in `mail.url`, and percent-encode them. The server must offer the login PLAIN or LOGIN.",
-    ))?;
-    findings.extend(server.credentials.as_ref().map(|_| Finding::works("logged in")));
+    let (success, remedy) = match server.login {
+        Some(Login::Token(_)) => {
+            ("logged in with a token", "Check host and port in `mail.url`. The server must offer the login XOAUTH2.")
+        }
+        Some(Login::Password(_)) | None => (
+            "logged in",
+            "Check user and password in `mail.url`, and percent-encode them. The server must offer the login PLAIN or \
+             LOGIN. Microsoft 365 needs `[mail.oauth]` instead.",
+        ),
+    };
+    let sent = server.log_in(&mut connection, TIMEOUT).await.map_err(fault(remedy))?;
+    findings.extend(server.login.as_ref().map(|_| Finding::works(success)));
 
     let envelope = Envelope::new(Some(from.clone()), to);
     let envelope = envelope.map_err(|error| Finding::fault(error.to_string(), "Correct `mail.to`."))?;
-    let receipt = SmtpServer::address(&mut connection, &envelope, true).await.map_err(fault(
+    let receipt = server.address(&mut connection, &envelope, true, &sent).await.map_err(fault(
         "Set `mail.from` to an address that this account may use, or add user and password to `mail.url`.",
     ))?;
     quit(connection);

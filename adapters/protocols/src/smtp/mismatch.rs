@@ -13,11 +13,21 @@ pub(super) const NO_STARTTLS: &str = "wrong encryption: this port offers no STAR
 pub(super) const NEEDS_STARTTLS: &str =
     "wrong encryption: the server wants an encrypted connection; choose STARTTLS (?tls=required)";
 
-pub(super) const ONLY_OAUTH: &str = "the server takes no passwords, only OAuth, which Symphony does not support; use \
-                                     another mail server, or a channel";
+pub(super) const ONLY_OAUTH: &str = "the server takes no passwords, only OAuth; enter tenant, client ID and client \
+                                     secret under Settings, or set [mail.oauth]";
+
+const MICROSOFT_PASSWORD: &str = "Microsoft 365 takes no passwords by default, so log in with OAuth: enter tenant, client \
+                                  ID and client secret under Settings, or set [mail.oauth]";
+
+pub(super) const NO_OAUTH: &str = "the server takes no tokens on this port, as it does not offer XOAUTH2; log in with a \
+                                   password, or use another port or server";
 
 pub(super) const NO_LOGIN: &str = "the server takes no passwords on this port, as it offers neither PLAIN nor LOGIN; \
                                    leave out user and password, or use another port or server";
+
+/// Words with which Microsoft refuses a password.
+const MICROSOFT_WORDS: [&str; 3] =
+    ["basic authentication is", "smtpclientauthentication is disabled", "5.7.3 authentication unsuccessful"];
 
 /// Adds the cause to a refusal that has one of these.
 pub(super) fn explained(error: MailError, is_encrypted: bool) -> MailError {
@@ -25,8 +35,9 @@ pub(super) fn explained(error: MailError, is_encrypted: bool) -> MailError {
     let words = reply.to_lowercase();
     let has_any = |parts: &[&str]| parts.iter().any(|part| words.contains(part));
     // Microsoft offers LOGIN, and then refuses every password.
-    let cause = if has_any(&["basic authentication is", "smtpclientauthentication is disabled"]) {
-        "the server takes no passwords for this account; use another mail server, or a channel"
+    let has_microsofts_code = words.split_whitespace().any(|word| matches!(word, "5.7.30" | "5.7.139"));
+    let cause = if has_microsofts_code || has_any(&MICROSOFT_WORDS) {
+        MICROSOFT_PASSWORD
     } else if !is_encrypted && has_any(&["starttls", "encryption required"]) {
         NEEDS_STARTTLS
     } else {

@@ -1,5 +1,7 @@
 //! Parsing the URL of [`super::MailSettings`].
 
+use std::sync::Arc;
+
 use lettre::transport::smtp::{authentication::Credentials, extension::ClientId};
 use percent_encoding::percent_decode_str;
 use rustls::pki_types::ServerName;
@@ -10,7 +12,8 @@ use url::Url;
 
 use super::{
     MailSettingsError,
-    server::{SmtpServer, TlsClient, TlsMode, is_full_domain},
+    server::{Login, SmtpServer, TlsClient, TlsMode, is_full_domain},
+    xoauth2::{TokenLogin, TokenSource},
 };
 use crate::tls::Tls;
 
@@ -21,14 +24,26 @@ pub(super) enum Route {
 }
 
 impl Route {
-    /// Parses a URL (see [`super::MailSettings::url`]).
-    pub(super) fn parse(url: &str, tls: &Tls) -> Result<Self, MailSettingsError> {
+    /// Parses a URL (see [`super::MailSettings::url`]). With `tokens`, its user logs in by XOAUTH2.
+    pub(super) fn parse(url: &str, tls: &Tls, tokens: Option<Arc<dyn TokenSource>>) -> Result<Self, MailSettingsError> {
         match url.split_once(':') {
             Some(("file", path)) => files(path),
-            Some(("smtp" | "smtps", _)) => smtp(url, tls),
+            Some(("smtp" | "smtps", _)) => smtp(url, tls, tokens),
             _ => Err(invalid("it must start with smtps:, smtp: or file:")),
         }
     }
+}
+
+/// Returns the mailbox of a URL for a login with OAuth. Refuses a password, and a connection without TLS.
+pub fn token_user(url: &Url) -> Result<String, &'static str> {
+    if url.password().is_some() {
+        return Err("it has a password, but [mail.oauth] is set too; remove one of the two");
+    } else if url.username().is_empty() {
+        return Err("[mail.oauth] needs the mailbox as the user, as in smtp://alerts%40example.org@smtp.office365.com");
+    } else if url.query_pairs().any(|(key, value)| key == "tls" && value == "none") {
+        return Err("the token of [mail.oauth] travels only over TLS; remove tls=none");
+    }
+    decoded(url.username())
 }
 
 fn invalid(reason: impl Into<String>) -> MailSettingsError {
@@ -42,7 +57,7 @@ fn files(path: &str) -> Result<Route, MailSettingsError> {
     }
 }
 
-fn smtp(text: &str, tls: &Tls) -> Result<Route, MailSettingsError> {
+fn smtp(text: &str, tls: &Tls, tokens: Option<Arc<dyn TokenSource>>) -> Result<Route, MailSettingsError> {
     let misread = |reason: &str| invalid(with_password_advice(reason, text));
     let url = Url::parse(text).map_err(|error| misread(&error.to_string()))?;
     let host = url.host_str().filter(|host| !host.is_empty()).ok_or_else(|| invalid("the host is missing"))?;
@@ -51,7 +66,10 @@ fn smtp(text: &str, tls: &Tls) -> Result<Route, MailSettingsError> {
     if has_late_account || !matches!(url.path(), "" | "/") {
         return Err(misread("only ?tls= and ?ehlo= may follow the host and port"));
     }
-    let credentials = credentials(&url)?;
+    let login = match tokens {
+        Some(tokens) => Some(Login::Token(TokenLogin { user: token_user(&url).map_err(invalid)?, tokens })),
+        None => credentials(&url).map_err(invalid)?.map(Login::Password),
+    };
 
     let encryption = encryption(&url, host)?;
     if encryption == Encryption::None && !is_loopback(host) {
@@ -68,7 +86,7 @@ fn smtp(text: &str, tls: &Tls) -> Result<Route, MailSettingsError> {
         Encryption::Implicit => (TlsMode::Implicit(client()?), 465),
     };
     let port = url.port().unwrap_or(default_port);
-    Ok(Route::Smtp(Box::new(SmtpServer { host, port, tls, credentials, own_name: own_name(&url)? })))
+    Ok(Route::Smtp(Box::new(SmtpServer { host, port, tls, login, own_name: own_name(&url)? })))
 }
 
 fn own_name(url: &Url) -> Result<Option<ClientId>, MailSettingsError> {
@@ -80,16 +98,16 @@ fn own_name(url: &Url) -> Result<Option<ClientId>, MailSettingsError> {
     }
 }
 
-fn credentials(url: &Url) -> Result<Option<Credentials>, MailSettingsError> {
-    let decoded = |text| match percent_decode_str(text).decode_utf8() {
-        Ok(text) => Ok(text.into_owned()),
-        Err(_) => Err(invalid("user and password must be UTF-8")),
-    };
+fn credentials(url: &Url) -> Result<Option<Credentials>, &'static str> {
     match (url.username(), url.password()) {
         ("", None) => Ok(None),
-        ("", Some(_)) | (_, None) => Err(invalid("user and password must be given together")),
+        ("", Some(_)) | (_, None) => Err("user and password must be given together, unless the login is by OAuth"),
         (user, Some(password)) => Ok(Some(Credentials::new(decoded(user)?, decoded(password)?))),
     }
+}
+
+fn decoded(text: &str) -> Result<String, &'static str> {
+    percent_decode_str(text).decode_utf8().map(String::from).map_err(|_| "user and password must be UTF-8")
 }
 
 /// The encryption that a URL asks for.
@@ -103,7 +121,7 @@ enum Encryption {
 }
 
 /// Returns the encryption. There is none only if the URL says so, or for a server on this machine that needs no
-/// password.
+/// login.
 fn encryption(url: &Url, host: &str) -> Result<Encryption, MailSettingsError> {
     let mut tls = None;
     for (key, value) in url.query_pairs().filter(|(key, _)| key != "ehlo") {
@@ -115,7 +133,7 @@ fn encryption(url: &Url, host: &str) -> Result<Encryption, MailSettingsError> {
     match (url.scheme(), tls.as_deref()) {
         ("smtps", None) => Ok(Encryption::Implicit),
         ("smtp", Some("none")) => Ok(Encryption::None),
-        ("smtp", None) if is_loopback(host) && url.password().is_none() => Ok(Encryption::None),
+        ("smtp", None) if is_loopback(host) && url.username().is_empty() => Ok(Encryption::None),
         ("smtp", None | Some("required")) => Ok(Encryption::StartTls),
         ("smtp", Some("opportunistic")) => {
             Err(invalid("tls=opportunistic does not protect from attackers; use tls=required or tls=none"))
@@ -135,7 +153,7 @@ mod tests {
     use super::*;
 
     fn parse(url: &str) -> Result<Route, MailSettingsError> {
-        Route::parse(url, &Tls::new(None).unwrap())
+        Route::parse(url, &Tls::new(None).unwrap(), None)
     }
 
     fn reason(url: &str) -> String {
@@ -173,6 +191,7 @@ mod tests {
             ("smtp://mail.example.org", Encryption::StartTls),
             ("smtp://user:hunter2@mail.example.org", Encryption::StartTls),
             ("smtp://user:hunter2@localhost", Encryption::StartTls),
+            ("smtp://user@localhost", Encryption::StartTls),
             ("smtp://mail.example.org?tls=required", Encryption::StartTls),
             ("smtp://mail.example.org?tls=none", Encryption::None),
             ("smtp://127.0.0.1:2525", Encryption::None),

@@ -1,7 +1,7 @@
 //! Sending a mail to an SMTP server.
 
 use std::{
-    io,
+    io, mem,
     net::{IpAddr, SocketAddr},
     os::fd::AsFd as _,
     time::Duration,
@@ -30,6 +30,7 @@ use super::{
     receipt::{Receipt, RefusedRecipient},
     refusal::{Step, classify},
     replies::BoundedReplies,
+    xoauth2::{SentTokens, TokenLogin, Verdict},
 };
 use crate::{task, tls::Refusal};
 
@@ -44,9 +45,15 @@ pub(super) struct SmtpServer {
     pub(super) host: String,
     pub(super) port: u16,
     pub(super) tls: TlsMode,
-    pub(super) credentials: Option<Credentials>,
+    pub(super) login: Option<Login>,
     /// The name for EHLO, if the URL has one.
     pub(super) own_name: Option<ClientId>,
+}
+
+/// How the client proves its account.
+pub(super) enum Login {
+    Password(Credentials),
+    Token(TokenLogin),
 }
 
 /// How a connection is encrypted.
@@ -76,13 +83,12 @@ impl SmtpServer {
         timeout: Duration,
     ) -> Result<Receipt, MailError> {
         let (mut connection, _) = self.greet(timeout).await?;
-        self.log_in(&mut connection).await?;
-        let receipt = Self::address(&mut connection, envelope, mail.is_ascii()).await;
-        let receipt = receipt.map_err(|error| mismatch::explained(error, self.is_encrypted()))?;
+        let sent = self.log_in(&mut connection, timeout).await?;
+        let receipt = self.address(&mut connection, envelope, mail.is_ascii(), &sent).await?;
         if !receipt.accepted.is_empty() {
             // Some servers check the client only now. The reply to DATA still says nothing of the content.
-            connection.command(Data).await.map_err(session_error)?;
-            connection.message(mail).await.map_err(|error| classify(Step::Content, &error))?;
+            connection.command(Data).await.map_err(|error| self.refusal(Step::Session, &error, &sent))?;
+            connection.message(mail).await.map_err(|error| self.refusal(Step::Content, &error, &sent))?;
         }
         quit(connection);
         Ok(receipt)
@@ -125,8 +131,51 @@ impl SmtpServer {
         Ok((connection, name))
     }
 
-    pub(super) async fn log_in(&self, connection: &mut AsyncSmtpConnection) -> Result<(), MailError> {
-        let Some(credentials) = &self.credentials else { return Ok(()) };
+    /// Logs in, if there is an account. Returns the tokens that later errors must hide.
+    pub(super) async fn log_in(
+        &self,
+        connection: &mut AsyncSmtpConnection,
+        timeout: Duration,
+    ) -> Result<SentTokens, MailError> {
+        let mut sent = SentTokens::default();
+        let result = match &self.login {
+            None => Ok(()),
+            Some(Login::Password(credentials)) => self.log_in_with_password(connection, credentials).await,
+            Some(Login::Token(login)) => Box::pin(self.log_in_with_token(connection, login, timeout, &mut sent)).await,
+        };
+        result.map_err(|error| sent.hide_in(error))?;
+        Ok(sent)
+    }
+
+    /// Replaces a refused token once. The new one gets a new connection, because a server may hang up after a refusal.
+    async fn log_in_with_token(
+        &self,
+        connection: &mut AsyncSmtpConnection,
+        login: &TokenLogin,
+        timeout: Duration,
+        sent: &mut SentTokens,
+    ) -> Result<(), MailError> {
+        if !connection.server_info().supports_auth_mechanism(Mechanism::Xoauth2) {
+            return Err(self.failure(mismatch::NO_OAUTH));
+        }
+        let first = login.tokens.token(None).await?;
+        if matches!(login.present(connection, &first, sent).await?, Verdict::Accepted) {
+            return Ok(());
+        }
+
+        let second = login.tokens.token(Some(&first)).await?;
+        quit(mem::replace(connection, self.greet(timeout).await?.0));
+        match login.present(connection, &second, sent).await? {
+            Verdict::Accepted => Ok(()),
+            Verdict::Refused(error) => Err(error),
+        }
+    }
+
+    async fn log_in_with_password(
+        &self,
+        connection: &mut AsyncSmtpConnection,
+        credentials: &Credentials,
+    ) -> Result<(), MailError> {
         let offers = connection.server_info();
         if offers.get_auth_mechanism(DEFAULT_MECHANISMS).is_none() {
             return Err(self.failure(if !self.is_encrypted() && connection.can_starttls() {
@@ -143,9 +192,11 @@ impl SmtpServer {
 
     /// Names sender and recipients. lettre's own `send` gives up at the first recipient that is refused.
     pub(super) async fn address(
+        &self,
         connection: &mut AsyncSmtpConnection,
         envelope: &Envelope,
         is_ascii: bool,
+        sent: &SentTokens,
     ) -> Result<Receipt, MailError> {
         let offers = |extension| connection.server_info().supports_feature(extension);
         let is_international =
@@ -157,14 +208,14 @@ impl SmtpServer {
                 .then_some(MailParameter::Body(MailBodyParameter::EightBitMime)),
         ];
         let sender = Mail::new(envelope.from().cloned(), parameters.into_iter().flatten().collect());
-        connection.command(sender).await.map_err(session_error)?;
+        connection.command(sender).await.map_err(|error| self.refusal(Step::Session, &error, sent))?;
         let mut receipt = Receipt::default();
         for to in envelope.to() {
             match connection.command(Rcpt::new(to.clone(), Vec::new())).await {
                 Ok(_) => receipt.accepted.push(to.to_string()),
                 Err(error) => {
                     let status = error.status().map(u16::from);
-                    let error = classify(Step::Recipient, &error);
+                    let error = self.refusal(Step::Recipient, &error, sent);
                     // Without a reply, and after 421, the connection is gone.
                     let Some(code) = status.filter(|code| *code != 421) else { return Err(error) };
                     receipt.refused.push(RefusedRecipient { address: to.to_string(), code, error });
@@ -197,6 +248,15 @@ impl SmtpServer {
     async fn encrypt(&self, stream: TcpStream, client: &TlsClient) -> Result<TlsStream<TcpStream>, MailError> {
         let handshake = Box::pin(client.connector.connect(client.name.clone(), stream));
         handshake.await.map_err(|error| self.unavailable(&error))
+    }
+
+    /// Returns the error for a step after the login.
+    fn refusal(&self, step: Step, error: &SmtpError, sent: &SentTokens) -> MailError {
+        let error = classify(step, error);
+        match self.login {
+            Some(Login::Token(_)) => sent.hide_in(error),
+            Some(Login::Password(_)) | None => mismatch::explained(error, self.is_encrypted()),
+        }
     }
 
     fn unavailable(&self, error: &io::Error) -> MailError {

@@ -28,6 +28,8 @@ pub struct Mail {
     pub leaders: LeaderMails,
     /// Which new files cause a mail.
     pub files: FileMails,
+    /// The login by OAuth, in the place of a password in `url`.
+    pub oauth: Option<MailOauth>,
 }
 
 impl Default for Mail {
@@ -41,8 +43,23 @@ impl Default for Mail {
             fault_after: Duration::from_secs(90),
             leaders: LeaderMails::default(),
             files: FileMails::default(),
+            oauth: None,
         }
     }
+}
+
+/// An application that logs in to the mail server with OAuth 2 client credentials.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct MailOauth {
+    /// The provider's token endpoint, with `https://`.
+    pub token_url: String,
+    /// The application's id.
+    pub client_id: String,
+    /// Its secret.
+    pub client_secret: Secret,
+    /// What the tokens are for; by default SMTP at Microsoft 365.
+    pub scope: Option<String>,
 }
 
 /// Which new leaders cause a mail.

@@ -15,6 +15,7 @@ use symphony_protocols::{
     broker::{Broker, server::QueueServer},
     finding::Flaw,
     http::Health,
+    smtp::OauthFault,
 };
 use symphony_service::{Routes, openapi};
 use symphony_store::Store;
@@ -99,10 +100,15 @@ impl PipelineSources {
             Some((_, why)) => files.failed(&why.reason, &why.advice),
             None => self.with_health(files, "ftp", FILES_ADVICE),
         };
-        let mails = match self.fault_mail_error.borrow().clone() {
+        let mut mails = match self.fault_mail_error.borrow().clone() {
             Some(reason) => Stage::new(StageName::Mails).failed(reason, MAILS_ADVICE),
             None => self.with_health(Stage::new(StageName::Mails), "mail", MAILS_ADVICE),
         };
+        if let Some(diagnosis) = &mut mails.diagnosis
+            && let Some(fault) = OauthFault::find(&diagnosis.reason)
+        {
+            diagnosis.advice = format!("{} Mails are retried for about two days.", fault.remedy());
+        }
         let stages = vec![site, scraper, queue, manager, leader, database, files, mails];
         StageStates { stages, has_failed_upload: failed_upload.is_some() }
     }

@@ -7,7 +7,7 @@ use futures_util::future::BoxFuture;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 use symphony_client::WebClient;
-use symphony_config::{AlertSettings, Config, Mistake, Site, definition::checked, list_link, mail_client};
+use symphony_config::{AlertSettings, Config, Mistake, Site, definition::checked, list_link};
 use symphony_model::{
     alert::Recipients,
     definition::{Kind, SettingsRequest},
@@ -26,7 +26,6 @@ use symphony_pipeline::{
 };
 use symphony_protocols::{
     http::{BodyLimit, Problem},
-    smtp::MailSettings,
     task,
     tls::Tls,
     unix_time::now_ms,
@@ -41,6 +40,7 @@ use tokio::{sync::Semaphore, time::timeout};
 
 use super::{scraper_previews::ScraperPreviews, unavailable::unavailable};
 use crate::{
+    destinations::Destinations,
     files::upload::{UploadOutcome, upload, with_sha256},
     known_leader::KnownLeader,
     links::Download,
@@ -77,8 +77,7 @@ pub(crate) struct Previews {
     pub(crate) scrapers: ScraperPreviews,
     pub(crate) config: Config,
     pub(crate) tls: Tls,
-    /// For the mail server of the Settings page.
-    pub(crate) outside_tls: Tls,
+    pub(crate) destinations: Destinations,
     pub(crate) database: Store,
     pub(crate) client: WebClient,
     pub(crate) known_leader: KnownLeader,
@@ -167,7 +166,7 @@ async fn send(
     State(previews): State<Arc<Previews>>,
     JsonBody(keys): JsonBody<Map<String, Value>>,
 ) -> Result<Json<SentSample>, Problem> {
-    let Previews { config, tls, outside_tls, database, .. } = &*previews;
+    let Previews { config, tls, destinations, database, .. } = &*previews;
     // By itself, serde would take a list for the struct too.
     let request = SampleRequest::deserialize(keys).map_err(|error| Problem::unprocessable(error.to_string()))?;
     let usual = database.usual_channels().await.map_err(|error| read_failed(&error))?;
@@ -186,10 +185,12 @@ async fn send(
     };
     let stored = tokio::try_join!(database.preference(MailServer::NAME), database.preference(General::NAME));
     let (server, general): (Option<MailServer>, Option<General>) = stored.map_err(|error| read_failed(&error))?;
-    let tls = if server.is_some() { outside_tls } else { tls };
-    let mail = server.map(|server| server.settings()).or_else(|| mail_client(&config.mail));
-    let mail = mail.map(|mail| MailSettings { timeout: SAMPLE_TIMEOUT, ..mail });
-    let mail = mail.ok_or("there is no mail server; name one on the page Settings");
+    let mailer = match destinations.mailer(server.as_ref()) {
+        Some(Ok(mailer)) => Ok(mailer.with_timeout(SAMPLE_TIMEOUT)),
+        Some(Err(error)) => Err(error.to_string()),
+        None => Err("there is no mail server; name one on the page Settings".to_owned()),
+    };
+    let mail = mailer.as_ref().map_err(String::as_str);
     let pages = config.web.public_url.clone().or(general.and_then(|general| general.public_url));
     match sample::send(mail, tls, &Notices::new(&pages.unwrap_or_default()), &channels, None).await {
         Ok(outcome) => Ok(Json(SentSample { outcome })),

@@ -10,14 +10,14 @@ use std::{
 use clap::{Args, Subcommand};
 use serde::{Deserialize as _, Serialize};
 use symphony_client::WebClient;
-use symphony_config::{AlertSettings, Config, Sources, mail_client};
+use symphony_config::{AlertSettings, Config, Sources};
 use symphony_model::{
     alert::{Alert, Recipients, Rule},
     change::{Change, ChangeFeed},
     definition::Kind,
     secret::PLACEHOLDER,
 };
-use symphony_notify::{Line, Notices, dry_run, encoded, many, sample};
+use symphony_notify::{Line, MailAccount, Notices, dry_run, encoded, many, sample};
 use symphony_protocols::http::ClientError;
 
 use super::{
@@ -144,7 +144,11 @@ async fn send_sample(config: &Config, manager_url: &str, rule: &Rule, alert: Opt
         );
     }
     let tls = config.tls.client().map_err(|error| error.to_string())?;
-    let mail = mail_client(&config.mail).ok_or("set mail.url and mail.to in this configuration");
+    let mailer = match MailAccount::from_config(&config.mail) {
+        Some(account) => account.mailer(&tls).map_err(|error| error.to_string()),
+        None => Err("set mail.url and mail.to in this configuration".to_owned()),
+    };
+    let mail = mailer.as_ref().map_err(String::as_str);
     let notices = Notices::new(config.web.public_url.as_deref().unwrap_or(manager_url));
     let channel =
         Recipients { rival: rule.cheaper_than.clone(), limits: rule.limits.clone(), ..rule.recipients.clone() };

@@ -5,6 +5,7 @@ use std::{collections::HashSet, time::Duration};
 use symphony_model::definition::{Definition, Kind, State};
 use symphony_notify::{encoded, many};
 use symphony_pipeline::{access::disclosure::MAIL_SERVER_FAILS, preferences::MailServer};
+use symphony_protocols::smtp::OauthFault;
 use symphony_store::{DatabaseError, Store, StuckNotices};
 
 use super::entry::{ProblemDetail, ProblemEntry, ProblemKind};
@@ -79,8 +80,9 @@ fn notices_entry(StuckNotices { is_mail, total, error }: StuckNotices, lacks_ser
         (true, _) if lacks_server => {
             ("No mail server is set.", "Name a mail server under Settings. The mails wait for it.")
         }
-        (true, Some(_)) => {
-            (MAIL_SERVER_FAILS, "Check the mail server under Settings. Symphony keeps trying for two days.")
+        (true, Some(error)) => {
+            let usual = "Check the mail server under Settings. Symphony keeps trying for two days.";
+            (MAIL_SERVER_FAILS, OauthFault::find(error).map_or(usual, OauthFault::remedy))
         }
         (true, None) => (
             "No mail server is set, or no manager runs.",

@@ -2,4 +2,5 @@
 
 mod channels;
 pub(crate) mod login;
+mod mail;
 pub(crate) mod settings;

@@ -3,9 +3,9 @@
 use std::{fmt::Write as _, process::ExitCode, time::Duration};
 
 use futures_util::future::join_all;
-use symphony_config::{Loaded, Role, ftp_client, mail_client};
-use symphony_notify::webhook::WebhookClient;
-use symphony_protocols::{broker, finding::Finding, ftp, smtp, tls::Tls};
+use symphony_config::{Loaded, Role, ftp_client};
+use symphony_notify::{MailAccount, webhook::WebhookClient};
+use symphony_protocols::{broker, finding::Finding, ftp, tls::Tls};
 use tokio::{runtime, time::timeout};
 
 use crate::{
@@ -106,8 +106,8 @@ impl Server {
                 Self::Ftp => {
                     ftp::check::check(&ftp_client(&config.ftp, tls), &config.ftp.folder, as_scraper, as_manager).await
                 }
-                Self::Mail => match mail_client(&config.mail) {
-                    Some(settings) => smtp::check::check(&settings, tls).await,
+                Self::Mail => match MailAccount::from_config(&config.mail) {
+                    Some(account) => account.check(tls).await,
                     None => Vec::new(),
                 },
                 Self::Monitor => match &config.monitor.url {

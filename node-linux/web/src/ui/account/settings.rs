@@ -6,16 +6,12 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde_json::{Value, json};
-use symphony_config::Mistake;
 use symphony_model::pipeline::{StageName, StageState};
 use symphony_notify::encoded;
-use symphony_pipeline::{
-    preferences::{Encryption, General, MailServer},
-    previews::SampleRequest,
-};
+use symphony_pipeline::preferences::{General, MailServer};
 use symphony_protocols::http::Problem;
 
-use super::channels;
+use super::{channels, mail};
 use crate::{
     api::settings::{NewToken, PasswordRequest, TokenRequest, TokenView},
     ui::{
@@ -24,35 +20,11 @@ use crate::{
             operator::{Operator, Submitted},
         },
         frame::{layout::Section, response::Page},
-        widgets::{time, value},
+        widgets::time,
     },
 };
 
-const MAIL_PATH: &str = "/v1/settings/mail";
 const GENERAL_PATH: &str = "/v1/settings/general";
-
-const ENCRYPTIONS: &[(&str, &str)] =
-    &[("starttls", "STARTTLS (port 587)"), ("tls", "TLS (port 465)"), ("none", "None (port 25)")];
-
-const MAIL: [Input; 7] = [
-    Input::new("host", "Mail server", Control::Text, "Such as `smtp.example.org`."),
-    Input::new("encryption", "Encryption", Control::Choice(ENCRYPTIONS), ""),
-    Input::new("port", "Port", Control::Number, "Empty for the usual one."),
-    Input::new("user", "User", Control::Text, ""),
-    Input::new(
-        "password",
-        "Password of the account",
-        Control::Secret,
-        "Gmail and iCloud want an app password. Outlook takes no passwords: use another provider, or a channel.",
-    ),
-    Input::new("to", "Recipients", Control::Words, "With commas between them."),
-    Input::new(
-        "from",
-        "Sender",
-        Control::Text,
-        "Empty for the user if that is an address, or else the first recipient.",
-    ),
-];
 
 const GENERAL: [Input; 2] = [
     Input::new("time_zone", "Time zone", Control::Text, ""),
@@ -122,7 +94,7 @@ pub(crate) async fn page(operator: Operator) -> Page {
 }
 
 /// `POST /app/settings`.
-pub(crate) async fn submit(Submitted(operator, data): Submitted) -> Response {
+pub(crate) async fn submit(Submitted(operator, mut data): Submitted) -> Response {
     let part = match data.get("action") {
         _ if channels::is_own(&data) => Part::Channels,
         "general" => Part::General,
@@ -131,19 +103,17 @@ pub(crate) async fn submit(Submitted(operator, data): Submitted) -> Response {
         "password" => Part::Password,
         _ => Part::Mail,
     };
-    match Box::pin(execute(&operator, part, &data)).await {
+    match Box::pin(execute(&operator, part, &mut data)).await {
         Ok(_) if part == Part::Password => Redirect::to("/app/login").into_response(),
         outcome => Box::pin(show(&operator, Some(SentForm { part, data: &data, outcome }))).await.into_response(),
     }
 }
 
 /// Sends a form to the API, and returns the notice of the success.
-async fn execute(operator: &Operator, part: Part, data: &FormData) -> Result<Markup, Problem> {
+async fn execute(operator: &Operator, part: Part, data: &mut FormData) -> Result<Markup, Problem> {
     match (part, data.get("action")) {
         (Part::Channels, _) => return channels::execute(operator, data).await,
-        (Part::Mail, "test_mail") => return save_and_test_mail(operator, data).await,
-        (Part::Mail, "forget_mail") => operator.request::<()>(Method::DELETE, MAIL_PATH).await?,
-        (Part::Mail, _) => operator.send::<()>(Method::PUT, MAIL_PATH, &mail_server(data)?).await?,
+        (Part::Mail, _) => return mail::execute(operator, data).await,
         (Part::General, _) => {
             let request = General {
                 time_zone: data.filled("time_zone").map(str::to_owned),
@@ -165,40 +135,6 @@ async fn execute(operator: &Operator, part: Part, data: &FormData) -> Result<Mar
     Ok(form::success("Saved."))
 }
 
-/// Sends a test mail. A form without a host saves nothing, and tests the present server.
-async fn save_and_test_mail(operator: &Operator, data: &FormData) -> Result<Markup, Problem> {
-    let saves = data.has("host");
-    if saves {
-        operator.send::<()>(Method::PUT, MAIL_PATH, &mail_server(data)?).await?;
-    }
-
-    let sent = operator.send_sample(SampleRequest::default()).await;
-    let outcome = sent.map_err(|problem| if saves { form::saved_but_not_sent(problem) } else { problem })?;
-    Ok(form::success(&format!("A test was {outcome}.")))
-}
-
-fn mail_server(data: &FormData) -> Result<MailServer, Problem> {
-    let port = data.filled("port").map(str::parse).transpose();
-    let port = port.map_err(|_| Mistake::new("port", "expected a number such as 587"))?;
-    let encryption = match data.get("encryption") {
-        "" | "starttls" => Encryption::Starttls,
-        "tls" => Encryption::Tls,
-        "none" => Encryption::None,
-        _ => return Err(Mistake::new("encryption", "expected starttls, tls or none").into()),
-    };
-    let recipients = data.get("to").split(',').map(str::trim).filter(|address| !address.is_empty());
-
-    Ok(MailServer {
-        host: data.get("host").to_owned(),
-        port,
-        encryption,
-        user: data.filled("user").map(str::to_owned),
-        password: data.has("password").then(|| data.verbatim("password").to_owned()),
-        from: data.filled("from").map(str::to_owned),
-        to: recipients.map(str::to_owned).collect(),
-    })
-}
-
 async fn add_token(operator: &Operator, data: &FormData) -> Result<Markup, Problem> {
     let request = TokenRequest { name: data.get("name").to_owned() };
     let NewToken { token } = operator.send(Method::POST, "/v1/tokens", &request).await?;
@@ -209,7 +145,7 @@ async fn add_token(operator: &Operator, data: &FormData) -> Result<Markup, Probl
 
 async fn show(operator: &Operator, sent: Option<SentForm<'_>>) -> Page {
     let stored = tokio::try_join!(
-        operator.request::<Value>(Method::GET, MAIL_PATH),
+        operator.request::<Value>(Method::GET, mail::PATH),
         operator.request::<Value>(Method::GET, GENERAL_PATH),
         operator.request::<Vec<TokenView>>(Method::GET, "/v1/tokens"),
         channels::read(operator),
@@ -240,15 +176,11 @@ async fn show(operator: &Operator, sent: Option<SentForm<'_>>) -> Page {
         }
     };
 
-    let usual = json!({"encryption": "starttls"});
     let uses_configured_server = mail.is_null() && has_configured_server(operator).await;
     let uses = json!({"alerts": true, "problems": true, "instead_of_mail": mail.is_null() && !uses_configured_server});
     let channels_form = channels::form(&known, data(Part::Channels, &uses, &channels::INPUTS));
-    let mail_form = mail_form(
-        &data(Part::Mail, if mail.is_null() { &usual } else { &mail }, &MAIL),
-        !mail.is_null(),
-        uses_configured_server,
-    );
+    let mail_form =
+        mail::form(&data(Part::Mail, &mail::shown(&mail), &mail::INPUTS), !mail.is_null(), uses_configured_server);
     let general = data(Part::General, &general, &GENERAL);
     let general_form = general_form(&general);
     let tokens_form = tokens_form(&data(Part::Tokens, &Value::Null, &TOKEN), &tokens);
@@ -261,26 +193,12 @@ async fn show(operator: &Operator, sent: Option<SentForm<'_>>) -> Page {
     let main = html! {
         div.heading { h1 { "Settings" } form method="post" action="/app/logout" { (operator.csrf) button.small { "Log out" } } }
         (section(Part::Channels, "channels", "Channels", &channels::INPUTS, channels_form))
-        (section(Part::Mail, "mail", "Mail", &MAIL, mail_form))
+        (section(Part::Mail, "mail", "Mail", &mail::INPUTS, mail_form))
         (section(Part::General, "general", "Times and links", &GENERAL, general_form))
         (section(Part::Tokens, "tokens", "Tokens for programs", &TOKEN, tokens_form))
         @if has_password { (section(Part::Password, "login", "Password", &PASSWORD, password_form)) }
     };
     operator.page(Section::Settings, "Settings", main, refusal).await
-}
-
-fn mail_form(data: &FormData, is_stored: bool, uses_configured_server: bool) -> Markup {
-    html! {
-        @if uses_configured_server {
-            p { (value::prose("The server of `[mail]` in the configuration is used, unless you name another one here.")) }
-        }
-        (form::inputs(&MAIL, data))
-        div.toolbar {
-            button name="action" value="test_mail" { "Save and send a test" }
-            button.quiet name="action" value="mail" { "Save" }
-            @if is_stored { button.quiet name="action" value="forget_mail" { "Forget this server" } }
-        }
-    }
 }
 
 fn general_form(general: &FormData) -> Markup {
