@@ -3,8 +3,10 @@
 pub mod certificates;
 pub mod clock;
 pub mod disk;
+pub mod dovecot;
 pub mod files;
 pub mod namespaces;
+pub mod oauth;
 pub mod pgbouncer;
 pub mod postfix;
 pub mod postgres;

@@ -52,6 +52,7 @@ mod servers {
     pub(crate) mod ftp;
     pub(crate) mod ftp_clients;
     pub(crate) mod ftp_transfers;
+    pub(crate) mod mail_tokens;
     pub(crate) mod other_ftp;
     pub(crate) mod other_mail;
     pub(crate) mod other_postgres;
@@ -122,6 +123,7 @@ fn main() -> ExitCode {
         servers::ftp::trials(),
         servers::ftp_clients::trials(),
         servers::ftp_transfers::trials(),
+        servers::mail_tokens::trials(),
         servers::other_ftp::trials(),
         servers::other_mail::trials(),
         servers::other_postgres::trials(),

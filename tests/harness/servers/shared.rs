@@ -16,7 +16,7 @@ use super::{
 };
 
 /// Virtual hosts of the shared node. Adding one to a running node would take a second.
-const VIRTUAL_HOSTS: usize = 24;
+const VIRTUAL_HOSTS: usize = 25;
 
 static CURRENT: Mutex<Weak<Shared>> = Mutex::new(Weak::new());
 
