@@ -19,7 +19,8 @@ from pages import mail_server, screenshot, window
 from playwright.sync_api import expect
 from processes import REPOSITORY, wait_for
 from serving import Shop, serving
-from steering import PASSWORD, REFUSALS, choose_password, fill, press, read, visit
+from steering import PASSWORD, REFUSALS, change_to_oauth, choose_password, fill, press, read, visit
+from tenant import tenant
 from waiting import DEADLINE, free_port
 
 PROJECT = "symphony-walk-test"
@@ -117,6 +118,11 @@ def test_from_a_fresh_clone_to_an_alert(browser):
                 press(page, "Check now")
                 wait_for("the alert", lambda: "€249 → €179".encode() in decodestring(mailbox.received))
                 assert f"{clone.url}/app/items/".encode() in decodestring(mailbox.received)
+
+            company = clone.folder / "company"
+            with tenant(clone.gateway("users"), company / "smtp.pem", company / "smtp.key") as mailbox:
+                visit(page, f"{clone.url}/app/settings")
+                change_to_oauth(page, mailbox)
 
 
 @contextmanager

@@ -393,10 +393,10 @@ class Mailbox:
 
 
 @contextmanager
-def mail_server(address, **options):
+def mail_server(address, mailbox=None, **options):
     host, port = address.split(":")
     server = Controller(
-        Mailbox(), hostname=host, port=int(port), server_hostname="localhost", ready_timeout=DEADLINE, **options
+        mailbox or Mailbox(), hostname=host, port=int(port), server_hostname="localhost", ready_timeout=DEADLINE, **options
     )
     server.start()
     try:

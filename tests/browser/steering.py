@@ -12,6 +12,7 @@ from quopri import decodestring
 from urllib.parse import urljoin
 
 import pages
+import tenant
 from pages import NARROW, inspect, mail_server, window
 from playwright.sync_api import expect
 from processes import Dev, get, wait_for
@@ -84,6 +85,55 @@ def test_the_walk_of_a_new_user_without_javascript(browser):
                 expect(page.locator("main")).to_contain_text(f"€{price}.00")
         # A mail that was on its way at the kill may come twice.
         assert len(set(re.findall(rb"Message-ID: (\S+)", mailbox.received))) == 3, mailbox.received.decode()
+
+
+def test_the_mail_server_takes_a_token_in_the_place_of_a_password(browser):
+    serve = Serve(**{"tls.ca": "company/ca.pem"})
+    command(serve, "cert", "dev", "--out", "company", "--name", "smtp")
+    with (
+        serve,
+        tenant.tenant("127.0.0.1", serve.folder / "company/smtp.pem", serve.folder / "company/smtp.key") as mailbox,
+        window(browser, serve.link, tolerated=REFUSALS) as page,
+    ):
+        choose_password(page)
+        visit(page, f"{serve.url}/app/settings")
+        change_to_oauth(page, mailbox)
+        inspect(page, "settings-oauth")
+
+        fill(page, {"Password of the account": "a password"})
+        press(page, "Save and send a test")
+        expect(page.get_by_role("alert")).to_contain_text("either a password or")
+        fill(page, {"Tenant": "", "Client ID": "", "Client secret": ""})
+        press(page, "Save and send a test")
+        expect(page.get_by_role("alert")).to_contain_text("log in with OAuth")
+
+
+def change_to_oauth(page, mailbox):
+    """Tries no server, a password, a wrong URL, an expired secret and the right one on the Settings page."""
+
+    def save_and_test(texts, role, expected):
+        fill(page, texts)
+        press(page, "Save and send a test")
+        expect(page.get_by_role(role)).to_contain_text(expected)
+        assert "hush" not in page.content()
+
+    save_and_test({"Mail server": "", "Tenant": mailbox.token_url}, "alert", "Mail server: expected")
+    server = {"Tenant": "", "Mail server": mailbox.host, "Port": str(mailbox.port), "Recipients": "me@example.org"}
+    save_and_test(server | {"User": tenant.MAILBOX, "Password of the account": "a password"}, "alert", "log in with OAuth")
+
+    client = {"Password of the account": "", "Client ID": "client-1", "Client secret": tenant.SECRET}
+    save_and_test(client | {"Tenant": mailbox.token_url.replace("https", "http")}, "alert", "Tenant: expected")
+    expect(page.get_by_label("Client secret")).to_have_value("")
+
+    expired = {"Tenant": mailbox.token_url, "Client secret": tenant.EXPIRED_SECRET}
+    save_and_test(expired, "alert", "Create a new client secret")
+    pages.screenshot(page, "settings-expired-secret")
+    assert not mailbox.received
+
+    save_and_test({"Client secret": tenant.SECRET}, "status", "A test was sent")
+    expect(page.get_by_label("Client secret")).to_have_value("[secret]")
+    save_and_test({}, "status", "A test was sent")
+    assert mailbox.received.count(b"Subject: Sample") == 2
 
 
 def test_sites_are_added_corrected_and_steered(browser):
