@@ -97,19 +97,18 @@ pub(crate) fn is_subsection(section: &str, key: &str) -> bool {
 }
 
 /// Sets `section.key` in a layer. In `key`, `separator` follows the name of a subsection.
-pub(crate) fn set(layer: &mut Table, section: &str, key: &str, separator: &str, entry: TableEntry) {
-    let inner = key.split_once(separator).filter(|(name, _)| is_subsection(section, name));
-    let is_whole_subsection = is_subsection(section, key);
-    let section = layer
+pub(crate) fn set(layer: &mut Table, section: &str, key: &str, separator: &str, mut entry: TableEntry) {
+    if is_subsection(section, key) {
+        entry.node = entry.node.parsed();
+    }
+    let keys = layer
         .entry(section.to_owned())
         .or_insert_with(|| TableEntry::new(entry.key.clone(), Value::Table(Table::new())));
-    let Value::Table(table) = &mut section.node.value else { return };
-    match inner {
-        Some((subsection, key)) => set(table, subsection, key, separator, entry),
-        None if is_whole_subsection => {
-            drop(table.insert(key.to_owned(), TableEntry { node: entry.node.parsed(), ..entry }))
-        }
-        None => drop(table.insert(key.to_owned(), entry)),
+    let Value::Table(keys) = &mut keys.node.value else { return };
+
+    match key.split_once(separator).filter(|(name, _)| is_subsection(section, name)) {
+        Some((subsection, key)) => set(keys, subsection, key, separator, entry),
+        None => drop(keys.insert(key.to_owned(), entry)),
     }
 }
 
