@@ -119,7 +119,8 @@ def change_to_oauth(page, mailbox):
 
     save_and_test({"Mail server": "", "Tenant": mailbox.token_url}, "alert", "Mail server: expected")
     server = {"Tenant": "", "Mail server": mailbox.host, "Port": str(mailbox.port), "Recipients": "me@example.org"}
-    save_and_test(server | {"User": tenant.MAILBOX, "Password of the account": "a password"}, "alert", "log in with OAuth")
+    account = {"User": tenant.MAILBOX, "Password of the account": "a password"}
+    save_and_test(server | account, "alert", "log in with OAuth")
 
     client = {"Password of the account": "", "Client ID": "client-1", "Client secret": tenant.SECRET}
     save_and_test(client | {"Tenant": mailbox.token_url.replace("https", "http")}, "alert", "Tenant: expected")
