@@ -5,9 +5,11 @@
 //! is written twice, so the flash need not be a `MultiwriteNorFlash`. If a power failure can leave words that fail their
 //! ECC, `read` must return any bytes for those, and no error.
 //!
-//! Erase the range before the first start, and never again. A [`Store`] appends each state to a page, and erases the
-//! next page only when that is full. The embassy driver and the C library write the same bytes. A store also opens
-//! [`crate::slots`], if both begin a page of its range.
+//! Erased flash must read 0xff. For flash that erases to zero, such as that of the STM32L0, use [`crate::slots`].
+//!
+//! Erase the range before the first start, or fill it with 0xff, and never change it again. A [`Store`] erases a page
+//! before its first record, and appends each state to that page until it is full. The embassy driver and the C library
+//! write the same bytes. A store also opens [`crate::slots`], if both begin a page of its range.
 //!
 //! If the latest state decays, the one before is read. The peers notice that as they do
 //! [any old copy](crate::Retirement::RolledBack).
@@ -48,7 +50,8 @@ pub enum FlashError<E> {
     Driver(E),
     /// The range is not made of at least two whole pages, a page is too small, or a word is too large.
     Range,
-    /// The pages are not erased, and hold no state. Erase them. A node that has run needs a new id then.
+    /// The pages do not read 0xff, and hold no state. Erase them. A node that has run needs a new id then. Flash that
+    /// erases to zero needs [`crate::slots`].
     Damaged,
     /// A later version has written the state, or firmware with more room. Keep the state, and run that firmware.
     Incompatible,
@@ -166,7 +169,10 @@ impl<E: fmt::Debug> fmt::Display for FlashError<E> {
         f.write_str(match self {
             Self::Driver(error) => return write!(f, "the flash of the state has failed: {error:?}"),
             Self::Range => "the range needs two whole pages that each hold a state, with words of up to 32 bytes",
-            Self::Damaged => "the pages hold no state; erase them, and give a node that has run a new id",
+            Self::Damaged => {
+                "the pages hold no state; erase them, and give a node that has run a new id; flash that does not \
+                 erase to 0xff needs `slots`"
+            }
             Self::Incompatible => "a later version or firmware with more room has written the state; run that again",
             Self::Unwritable => "the state was not read back; the flash is worn out or protected",
         })

@@ -45,7 +45,7 @@ impl Cursor {
     /// Returns the cursor of a ring without records, whose first record must spare `page`.
     #[must_use]
     pub const fn after(layout: PageLayout, page: u32) -> Self {
-        Self { kept: Some(page), ..Self::first(layout, page, 0) }
+        Self { layout, page, free: 0, failures: 0, kept: Some(page), sequence: 0 }
     }
 
     /// Returns whether a save may begin. Each attempt at the very first record needs a new [`Scan`].
@@ -69,7 +69,7 @@ impl Cursor {
     /// Step 2: returns a page to erase, if the record needs a new one.
     ///
     /// The page must be erased even if it reads as erased already. A torn erasure can leave cells that do so only for a
-    /// while.
+    /// while. And flash with ECC refuses a write to a word that a programmer has padded with 0xff.
     pub fn make_room(&mut self, record: &Record<'_>) -> Option<Range<u32>> {
         if self.free >= record.size && self.failures < FAILED_WRITES_MAX {
             return None;
@@ -103,7 +103,8 @@ impl Cursor {
         Endurance::from_saves(self.layout.records_in_round(record.size).saturating_mul(erasures))
     }
 
-    const fn first(layout: PageLayout, page: u32, free: u32) -> Self {
-        Self { layout, page, free, failures: 0, kept: None, sequence: 0 }
+    /// Returns the cursor of a ring without data, whose first record erases `page`.
+    const fn before(layout: PageLayout, page: u32) -> Self {
+        Self { kept: None, ..Self::after(layout, layout.page_before(page)) }
     }
 }

@@ -89,6 +89,26 @@ fn a_weak_record_that_reads_well_again_does_not_undo_the_next_save() {
 }
 
 #[test]
+fn no_word_that_a_programmer_or_the_slots_have_padded_is_written_again() {
+    for bytes in [ERASED, RELEASED_SLOTS] {
+        let mut chip = Chip { is_padded: [true; 2], ..Chip::new(bytes) };
+        for term in 6..=11 {
+            chip.save(term).unwrap();
+            assert_eq!(chip.load(), Ok(state(term)));
+        }
+    }
+}
+
+#[test]
+fn flash_that_erases_to_zero_is_sent_to_the_slots() {
+    let mut chip = Chip::new(&[0; 2 * PAGE]);
+    let error = chip.load().unwrap_err();
+    assert_eq!(error, FlashError::Damaged);
+    assert!(error.to_string().contains("`slots`"));
+    assert_eq!(slots::load(&mut chip, [1; 8], &mut [0; SIZE]), Ok(State::new([1; 8])));
+}
+
+#[test]
 fn foreign_data_are_refused_and_kept() {
     let mut chip = Chip::new(&[0x42; 2 * PAGE]);
     assert_eq!(chip.save(1), Err(FlashError::Damaged));
@@ -124,6 +144,8 @@ struct Chip {
     bytes: Vec<u8>,
     /// The bytes that can be erased or written before the power fails.
     power: usize,
+    /// The pages in which every word was written, also those that read as erased.
+    is_padded: [bool; 2],
     weak_byte: usize,
     /// A bit for each of the next reads of that byte.
     wrong_reads: u8,
@@ -131,7 +153,7 @@ struct Chip {
 
 impl Chip {
     fn new(bytes: &[u8]) -> Self {
-        Self { bytes: bytes.to_vec(), power: usize::MAX, weak_byte: 0, wrong_reads: 0 }
+        Self { bytes: bytes.to_vec(), power: usize::MAX, is_padded: [false; 2], weak_byte: 0, wrong_reads: 0 }
     }
 
     fn store(&self) -> Store {
@@ -181,11 +203,13 @@ impl NorFlash for Chip {
     fn write(&mut self, offset: u32, bytes: &[u8]) -> Result<(), Self::Error> {
         assert!(offset.is_multiple_of(8) && bytes.len().is_multiple_of(8));
         assert!(self.power == 0 || self.bytes[offset as usize..].starts_with(&ERASED[..bytes.len()]), "a second write");
+        assert!(!self.is_padded[offset as usize / PAGE], "a second write to padding");
         self.change(offset, bytes);
         Ok(())
     }
 
     fn erase(&mut self, from: u32, to: u32) -> Result<(), Self::Error> {
+        self.is_padded[from as usize / PAGE] = false;
         self.change(from, &ERASED[from as usize..to as usize]);
         Ok(())
     }

@@ -41,7 +41,8 @@ pub enum StorageError<E> {
     Range,
     /// The flash driver returned an error.
     Flash(E),
-    /// The flash holds something else than a state. The board needs a new id: see [`PersistentState`].
+    /// The flash holds something else than a state. The board needs a new id: see [`PersistentState`]. Flash that does
+    /// not erase to 0xff always gives this error, and needs [`symphony_raft::slots`] in a loop of your own.
     Unreadable,
     /// The flash is too small or worn out: the state was not accepted, or not read back.
     Unwritable,

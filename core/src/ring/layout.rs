@@ -52,6 +52,10 @@ impl PageLayout {
         self.end - self.page_size
     }
 
+    pub(super) const fn page_before(&self, page: u32) -> u32 {
+        if page == self.start { self.last_page() } else { page - self.page_size }
+    }
+
     /// Rounds a size up to whole words.
     pub(super) const fn padded(&self, size: usize) -> u32 {
         (size as u32 + self.word_size - 1) & !(self.word_size - 1)

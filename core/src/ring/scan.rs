@@ -7,6 +7,9 @@
 //!
 //! A ring without an intact record is usable only if it is erased, apart from torn attempts at the first record. Any
 //! other data are *foreign*. They may be what is left of a state, so the scan then returns no place to write.
+//!
+//! Some chips clear all bits of a page before they erase it. If the erasure for the first record is torn there, it cannot
+//! be told from foreign data, and a person must erase the pages again.
 
 use super::{
     Cursor,
@@ -36,6 +39,7 @@ pub struct Scan<'b> {
     latest_page: Option<u32>,
     free: u32,
     sequence: u32,
+    is_latest_of_slot: bool,
     /// The words that are neither erased nor part of an intact record.
     damaged_words: u32,
     first_erased_page: Option<u32>,
@@ -76,6 +80,7 @@ impl<'b> Scan<'b> {
             latest_page: None,
             free: 0,
             sequence: 0,
+            is_latest_of_slot: false,
             damaged_words: 0,
             first_erased_page: None,
             last_foreign_page: None,
@@ -123,16 +128,17 @@ impl<'b> Scan<'b> {
             // The weak cells of a damaged record may read as intact at a later start, so the next number must be higher
             // than its unknown one. That record has left out numbers too, but only for the damage before it.
             let sequence = self.sequence.saturating_add(self.damaged_words + 1);
-            return Some(Cursor { free: self.free, sequence, ..Cursor::after(layout, page) });
+            // The program that wrote a slot may have padded it to the end of its page.
+            let free = if self.is_latest_of_slot { 0 } else { self.free };
+            return Some(Cursor { free, sequence, ..Cursor::after(layout, page) });
         }
 
-        // Each attempt at the first record takes an erased page, because a torn erasure would look like foreign data.
-        // When none is left, the first page is erased, so from then on it may hold anything. The second arm is that case:
-        // no page but the first is foreign (`None` is less than any `Some`). Its cursor is at the end of the last page,
-        // so the next save erases the first.
+        // Each attempt at the first record takes a page that reads as erased, because the torn erasure of a used page
+        // would look like foreign data. When none is left, the first page is taken, so from then on it may hold anything.
+        // The second arm is that case: no page but the first is foreign (`None` is less than any `Some`).
         match (self.first_erased_page, self.last_foreign_page) {
-            (Some(page), None) => Some(Cursor::first(layout, page, layout.page_size)),
-            (None, foreign) if foreign <= Some(layout.start) => Some(Cursor::first(layout, layout.last_page(), 0)),
+            (Some(page), None) => Some(Cursor::before(layout, page)),
+            (None, foreign) if foreign <= Some(layout.start) => Some(Cursor::before(layout, layout.start)),
             _ => None,
         }
     }
@@ -164,6 +170,7 @@ impl<'b> Scan<'b> {
 
         self.latest_page = Some(self.page);
         self.sequence = header.sequence;
+        self.is_latest_of_slot = header.is_of_slot;
         Some(payload.map_or(Found::Incompatible, Found::Payload))
     }
 

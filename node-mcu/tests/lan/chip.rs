@@ -34,6 +34,8 @@ pub(crate) struct Cells {
     pub(crate) bytes: Vec<u8>,
     pub(crate) cut: Option<Cut>,
     pub(crate) is_off: bool,
+    /// The latest cut has torn an erasure that had cleared its page.
+    was_cut_while_cleared: bool,
     /// Writes do not change these bytes.
     pub(crate) worn: Range<usize>,
     pub(crate) erase_time: Option<Duration>,
@@ -120,6 +122,15 @@ impl<const READ: usize, const WRITE: usize, const PAGE: usize> Chip<READ, WRITE,
         self.power_on();
         block_on(self.storage().load())
     }
+
+    /// Reads the state after a cut. If the erasure for a new board's first record has left cleared bits, those look like
+    /// foreign data, and a person erases the pages again: see "Storage" in docs/boards.md.
+    pub(crate) fn load_after_cut(&self, is_new: bool) -> Option<State> {
+        if is_new && self.cells().was_cut_while_cleared && self.load() == Err(StorageError::Unreadable) {
+            block_on(self.storage().erase()).unwrap();
+        }
+        self.load().unwrap()
+    }
 }
 
 impl Cells {
@@ -134,7 +145,8 @@ impl Cells {
             old.copy_from_slice(new);
             return Ok(());
         };
-        if is_erasure && matches!(tear, Tear::Cleared(..)) {
+        self.was_cut_while_cleared = is_erasure && matches!(tear, Tear::Cleared(..));
+        if self.was_cut_while_cleared {
             old.fill(0);
         }
         for bit in (0..8 * new.len()).filter(|bit| tear.is_done(*bit)) {

@@ -48,7 +48,7 @@ fn is_migrated<const R: usize, const W: usize, const P: usize>(chip: &Chip<R, W,
             for next in 1000..1003 {
                 torn.cells().cut = Some(Cut { after: dice.within(0..=3) as usize, tear: Tear::random(&mut dice) });
                 let is_saved = block_on(torn.storage().save(&state(next))).is_ok();
-                let found = torn.load().unwrap();
+                let found = torn.load_after_cut(latest.is_none());
                 assert!(found == Some(state(next)) || !is_saved && found == latest, "{number} {after}: {found:?}");
                 latest = found;
             }

@@ -57,11 +57,21 @@ fn survives_cuts<const R: usize, const W: usize, const P: usize>(chip: &Chip<R, 
                 Err(error) => break assert!(matches!(error, StorageError::Flash(_)), "{error:?}"),
             }
         }
-        let found = chip.load().unwrap();
+        let found = chip.load_after_cut(latest.is_none());
         assert!(found == latest || found == Some(state(number)), "start {start}: {found:?} instead of {latest:?}");
         latest = found;
     }
     assert!(chip.cells().erasures > 4);
+}
+
+#[test]
+fn a_page_is_erased_before_its_first_record() {
+    let chip = Lm3s::erased(2);
+    let mut storage = chip.storage();
+    for number in 0..3 {
+        block_on(storage.save(&state(number))).unwrap();
+        assert_eq!(chip.cells().erasures, 1);
+    }
 }
 
 #[test]
