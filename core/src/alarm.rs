@@ -115,7 +115,7 @@ pub enum Alarm {
     /// election timeout. Only a supervised node raises this alarm.
     ElectionsFail,
     /// The loop around a [`crate::SupervisedNode`] stands still so long or so often that a leader's output would go off. The
-    /// alarm ends after ten minutes, but not while the latest save was that slow. The drivers never raise it.
+    /// alarm ends after ten minutes. The drivers never raise it.
     LoopStalled(Stall),
     /// This machine has resumed from a snapshot of its memory, and may have repeated nonces. The node has started over
     /// as a new incarnation. Change the key. The alarm ends when the node sends with another key, or is restarted.
@@ -130,8 +130,9 @@ pub enum Alarm {
         /// The member, which may be this node.
         node: NodeId,
     },
-    /// A member answers too little of the time, so the work would keep stopping after the next failure. A supervised
-    /// leader raises this alarm. With [`Timing::ETHERNET`], it lasts for ten minutes, or until the member restarts.
+    /// A member answers too rarely, too late for the output's timer, or without the latest members and value. So the work
+    /// would stop after the next failure. A supervised leader raises this alarm. With [`Timing::ETHERNET`], it lasts for
+    /// ten minutes, or until the member restarts.
     MemberUnreliable {
         /// The member.
         node: NodeId,
@@ -293,7 +294,11 @@ impl core::fmt::Display for Alarm {
                 write!(f, "node {} saves too often for its flash; look for frequent values and elections", node.0)
             }
             Self::MemberUnreliable { node } => {
-                write!(f, "node {} answers too little of the time; check its network and its load", node.0)
+                write!(
+                    f,
+                    "node {} answers too rarely or too late, or misses changes; check its load, and that long datagrams reach it",
+                    node.0
+                )
             }
             Self::ClockDiffers { node } => {
                 write!(f, "the clock of node {} stands, or has another speed than this node's; check both", node.0)

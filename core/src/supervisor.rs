@@ -249,6 +249,11 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
         self.redundancy.interruptions.note();
     }
 
+    /// Records how long before the end of a lease its renewal must arrive, so that the output's timer does not run out.
+    pub const fn set_lead_time(&mut self, time: Duration) {
+        self.redundancy.lead_time = time;
+    }
+
     /// Records that a save has worn a memory. `is_stated` says that the endurance comes from the program.
     pub fn note_wear(&mut self, now: Instant, endurance: Endurance, is_stated: bool) {
         self.redundancy.wear.note_save(now, endurance, is_stated);

@@ -49,7 +49,7 @@ const BOARDS: [MeasuredBoard; 4] = [
         emulator: ("qemu-system-arm", "-M mps2-an385"),
         timer_hz: 25_000_000,
         code_max: 40 * 1024,
-        supervised_max: Some(60 * 1024),
+        supervised_max: Some(62 * 1024),
     },
     MeasuredBoard {
         processor: "Cortex-M4",

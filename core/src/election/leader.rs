@@ -29,6 +29,8 @@ pub(super) struct Leadership {
 pub(crate) struct Answer {
     pub(crate) heartbeat_sent: Instant,
     pub(crate) promised_until: Instant,
+    /// The time since the peer showed that it has this leader's document, or that it catches up.
+    pub(crate) lag: Duration,
     /// The time on the peer's clock.
     pub(crate) timestamp: Instant,
 }
@@ -145,6 +147,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         (peer.member.kind.has_vote() && peer.answered_heartbeat_at > elected_at).then_some(Answer {
             heartbeat_sent: peer.answered_heartbeat_at,
             promised_until: peer.promised_until,
+            lag: self.settings.timing.heartbeat_interval * peer.lag.into(),
             timestamp: peer.timestamp?,
         })
     }

@@ -1,7 +1,7 @@
 //! Watches how long the program's loop takes, and paces its saves.
 //!
-//! A leader needs three turns within one lease. It sends a heartbeat, and reads the answer at the end of the first turn.
-//! It loads its timer in the second, and that must last until the third.
+//! A leader needs at least three turns within one lease. It sends a heartbeat, and reads the answer at the end of the
+//! first turn. It loads its timer in the second, and that must last until the third.
 //!
 //! A *turn* is one pass of the loop. The loop can be too slow in two ways. The numbers are for `Timing::ETHERNET`, whose
 //! lease is 980 ms, and a stop time of 25 ms:
@@ -10,6 +10,9 @@
 //!   lease when the next heartbeat is due, less the stop time.
 //! - A *slow* turn takes more than 318 ms: a third of the lease without the stop time. Three in a row count as an
 //!   interruption of the work.
+//!
+//! Shorter turns can still be too slow for a member that answers late. So the supervisor gets the [lead
+//! time](Pace::lead_time), and judges each member by it.
 
 use crate::{Duration, Instant, Stall, Timing, supervisor::Interruptions};
 
@@ -34,8 +37,13 @@ pub(super) struct Pace {
     /// The activity that has delayed this turn.
     slow_activity: Stall,
     slow_turns_in_a_row: u8,
-    /// The latest save has stalled the loop. The next one will too, however long the cluster is quiet until then.
-    is_storage_slow: bool,
+    /// The program was told not to sleep after the latest poll, because a datagram may have renewed the lease.
+    is_hurried: bool,
+    /// How long it took from the latest such poll to the next one.
+    hurried_turn: Duration,
+    stop_time: Duration,
+    /// No save has begun since the start.
+    awaits_first_save: bool,
     is_saving: bool,
     backoff: Duration,
     retry_at: Instant,
@@ -58,7 +66,10 @@ impl Pace {
             turn_began_at: now,
             slow_activity: Stall::Other,
             slow_turns_in_a_row: 0,
-            is_storage_slow: false,
+            is_hurried: false,
+            hurried_turn: Duration::ZERO,
+            stop_time,
+            awaits_first_save: true,
             is_saving: false,
             backoff: Duration::ZERO,
             retry_at: Instant::MIN,
@@ -81,7 +92,18 @@ impl Pace {
         let elapsed = now - self.polled_at;
         self.polled_at += elapsed;
         self.due_at = self.polled_at;
+        if core::mem::take(&mut self.is_hurried) {
+            self.hurried_turn = elapsed;
+        }
         elapsed.min(self.heartbeat_interval)
+    }
+
+    /// Returns how long before the end of a lease the loop must read its renewal, so that the output stays on.
+    ///
+    /// One turn loads the timer. Another one is a margin: after a member's death, other datagrams wake the loop, so its
+    /// heartbeats and answers fall into other turns.
+    pub(super) fn lead_time(&self) -> Duration {
+        self.hurried_turn * 2 + self.stop_time
     }
 
     /// Records that the program has come back from a save, a send or a wait.
@@ -92,17 +114,10 @@ impl Pace {
             self.slow_activity = activity;
         }
 
-        let has_stalled = overdue > self.stall_max;
-        if has_stalled {
+        if overdue > self.stall_max {
             interruptions.note_stall(now, activity);
             // The next activity is not to blame.
             self.due_at = now;
-        }
-        if activity == Stall::Save {
-            self.is_storage_slow = has_stalled;
-        }
-        if self.is_storage_slow {
-            interruptions.note_stall(now, Stall::Save);
         }
     }
 
@@ -124,8 +139,9 @@ impl Pace {
         self.activity = Stall::Send;
     }
 
-    pub(super) fn wait_began(&mut self, time: Duration) {
+    pub(super) fn wait_began(&mut self, time: Duration, is_hurried: bool) {
         self.due_at += time;
+        self.is_hurried = is_hurried;
     }
 
     /// Returns whether a save may begin. With one at a time, an older state never replaces a newer one.
@@ -136,6 +152,10 @@ impl Pace {
         self.is_saving = true;
         self.activity = Stall::Save;
         self.polled_before_save = self.polled_at;
+        if core::mem::take(&mut self.awaits_first_save) {
+            // The first save of a new board erases a page. That is no stall, because the node has sent nothing yet.
+            self.due_at = Instant::MAX;
+        }
         true
     }
 

@@ -20,6 +20,7 @@
 //! about 43 s. It then raises [`Alarm::Unreachable`], and reports that to node 1 every 6 s. Node 1 raises the same
 //! alarm.
 
+mod cover;
 mod interruptions;
 mod member;
 mod metronome;
@@ -32,14 +33,15 @@ mod wear;
 
 use heapless::Vec;
 
-pub(crate) use self::{interruptions::Interruptions, wear::Wear};
 use self::{
+    cover::Period,
     member::Checked,
     metronome::Metronome,
     raised::Raised,
     report::{Finding, Report},
     saves::Saves,
 };
+pub(crate) use self::{interruptions::Interruptions, wear::Wear};
 use super::silence::Silence;
 use crate::{Alarm, Duration, Instant, MemberKind, Node, NodeId, Receipt, Role, config::Settings};
 
@@ -65,6 +67,8 @@ pub(crate) struct Redundancy<const P: usize> {
     beat: Metronome,
     turn: Metronome,
     updated_at: Instant,
+    /// See the module `cover`.
+    pub(super) lead_time: Duration,
     ticks: usize,
     /// Begins at this node's id, so that nodes that start together do not probe the same member at once.
     turns: usize,
@@ -85,6 +89,7 @@ impl<const P: usize> Redundancy<P> {
             beat: Metronome::new(settings.timing.heartbeat_interval),
             turn: Metronome::new(Duration::from_micros(tick_micros + tick_micros / TURN_EXTRA_DIVISOR)),
             updated_at: Instant::MIN,
+            lead_time: Duration::ZERO,
             ticks: 0,
             turns: settings.id.0.into(),
             members: Vec::new(),
@@ -115,7 +120,7 @@ impl<const P: usize> Redundancy<P> {
         silence: &Silence<P>,
         is_unfit: bool,
     ) {
-        self.check_promises(node, now);
+        self.check_answers(node, now);
         self.interruptions.update(node, now);
         if self.beat.advance(now) {
             self.probe_doubted_links(node);
@@ -151,16 +156,16 @@ impl<const P: usize> Redundancy<P> {
     }
 
     /// On a leader, adds to each member's absence the time since the previous update in which its answers alone would
-    /// not have kept the lease. See the module `presence`.
-    fn check_promises<const V: usize>(&mut self, node: &Node<P, V>, now: Instant) {
-        let since = core::mem::replace(&mut self.updated_at, now);
+    /// not have kept the output on. See the modules `cover` and `presence`.
+    fn check_answers<const V: usize>(&mut self, node: &Node<P, V>, now: Instant) {
+        let start = core::mem::replace(&mut self.updated_at, now);
         // A leader that misses all members is itself to blame.
-        if !self.interruptions.has_kept_lease(now) {
-            return;
-        }
+        let lease_until = self.interruptions.lease_until().filter(|until| *until > now);
+        let period = lease_until.map(|lease_until| Period { start, end: now, lease_until, lead_time: self.lead_time });
+
         for (index, member) in self.members.iter_mut().enumerate() {
             if let Some(answer) = node.election.latest_answer(index) {
-                member.check_promise(since, now, &node.election.settings().timing, answer);
+                member.check_answer(period.as_ref(), self.tick.interval, &node.election.settings().timing, &answer);
             }
         }
     }

@@ -119,7 +119,7 @@ pub enum sy_alarm_kind {
     SY_ALARM_WORK_INTERRUPTED = 128,
     /// A member saves too often for its flash. Look for frequent values and elections.
     SY_ALARM_FLASH_WEARS = 129,
-    /// A member answers too little of the time. Check its network and its load.
+    /// A member answers too rarely or too late, or misses changes. Check its load, and that long datagrams reach it.
     SY_ALARM_MEMBER_UNRELIABLE = 130,
     /// A member's clock stands, or has another speed than this node's.
     SY_ALARM_CLOCK_DIFFERS = 131,
@@ -335,7 +335,7 @@ pub enum sy_error {
     SY_ERROR_FLASH_DRIVER = -120,
     /// The range needs two whole pages that each hold a state, with words of up to 32 bytes. Is `erasures` set?
     SY_ERROR_FLASH_RANGE = -121,
-    /// The pages hold no state. Erase them, and give a node that has run a new id.
+    /// The pages hold no state. Erase them, and give a node that has run a new id. Flash that does not erase to 0xff needs slots.
     SY_ERROR_FLASH_DAMAGED = -122,
     /// A later or larger library has written the pages. Keep them, and run that library.
     SY_ERROR_FLASH_INCOMPATIBLE = -123,

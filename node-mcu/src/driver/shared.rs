@@ -1,9 +1,11 @@
 //! The state that a runner shares with its handles: the node, and who uses its lease.
 //!
-//! The work may load a hardware timer with `Lease::remaining`. Two things follow from each such call:
+//! The work may load a hardware timer with `Lease::remaining`. Three things follow from each such call:
 //!
 //! - The lease is not released before that time, unless the work returns without an error. This is `work_deadline`.
 //! - If the next call comes after that time, the timer has run out in between, which raises an alarm. This is `timer_end`.
+//! - A renewal can wait for the timer until the next call, so members must answer that much earlier. This is
+//!   `reload_interval`.
 
 use core::{
     cell::{Cell, RefCell},
@@ -48,6 +50,10 @@ pub(super) struct Shared {
     timer_end: Cell<Instant>,
     /// Whether the work has asked again only after `timer_end`, and the runner has not taken that yet.
     has_timer_run_out: Cell<bool>,
+    /// The time of that call.
+    timer_loaded_at: Cell<Instant>,
+    /// The longest time between two calls that the runner has not taken yet.
+    reload_interval: Cell<Option<Duration>>,
     /// Counts the runs of work that have failed or were dropped.
     pub(super) failed_runs: Cell<u32>,
     /// The number of [`Hold`]s.
@@ -74,6 +80,8 @@ impl Shared {
             work_deadline: Cell::default(),
             timer_end: Cell::new(Instant::MAX),
             has_timer_run_out: Cell::new(false),
+            timer_loaded_at: Cell::new(Instant::MAX),
+            reload_interval: Cell::new(None),
             failed_runs: Cell::new(0),
             holds: Cell::new(0),
             waiting: RefCell::new(MultiWakerRegistration::new()),
@@ -109,7 +117,11 @@ impl Shared {
     pub(super) fn tell(&self, remaining: Duration, failed_runs: u32) {
         if self.timer_end.replace(now() + remaining) < now() {
             self.has_timer_run_out.set(true);
+        } else {
+            let interval = now() - self.timer_loaded_at.get();
+            self.reload_interval.update(|longest| longest.max(Some(interval)));
         }
+        self.timer_loaded_at.set(now());
 
         self.change_work_deadline(|deadline| deadline.extend_to(now() + remaining));
         if failed_runs != self.failed_runs.get() {
@@ -142,6 +154,11 @@ impl Shared {
         if self.has_timer_run_out.take() {
             node.supervisor_mut().timer_ran_out();
         }
+        // Work that has stopped asking has no timer to wait for.
+        let without_timer = (self.timer_end.get() < now).then_some(Duration::ZERO);
+        if let Some(lead_time) = self.reload_interval.take().or(without_timer) {
+            node.supervisor_mut().set_lead_time(lead_time);
+        }
         if self.holds.get() == 0 {
             node.release_if_ending(now, self.work_deadline.get());
         }
@@ -160,6 +177,8 @@ impl Shared {
     pub(super) fn hold(&self) -> Hold<'_> {
         self.holds.update(|holds| holds + 1);
         self.timer_end.set(Instant::MAX);
+        self.timer_loaded_at.set(Instant::MAX);
+        self.reload_interval.set(Some(Duration::ZERO));
         self.change_work_deadline(WorkDeadline::run_began);
         Hold { shared: self, has_ended_in_order: false }
     }

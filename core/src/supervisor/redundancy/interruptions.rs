@@ -66,10 +66,8 @@ impl Interruptions {
         self.stalled_at = now;
     }
 
-    /// Returns whether this node has had a lease ever since the latest update.
-    pub(super) fn has_kept_lease(&self, now: Instant) -> bool {
-        // `None` is less than any time, so this is false without a lease.
-        self.lease_until > Some(now)
+    pub(super) const fn lease_until(&self) -> Option<Instant> {
+        self.lease_until
     }
 
     pub(super) fn update<const P: usize, const V: usize>(&mut self, node: &Node<P, V>, now: Instant) {

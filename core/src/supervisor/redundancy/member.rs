@@ -15,6 +15,7 @@
 
 use super::{
     ALARM_TICKS, GRACE_TICKS,
+    cover::{Cover, Period},
     presence::{ClockCheck, OUTAGE_TIMEOUTS_MAX, Presence},
     report::Report,
     series::Series,
@@ -50,6 +51,7 @@ pub(super) struct Checked {
 /// What this node has measured of the member's present incarnation.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Health {
+    cover: Cover,
     pub(super) in_heartbeats: Presence,
     pub(super) in_probes: Presence,
     pub(super) clock: ClockCheck,
@@ -102,6 +104,10 @@ impl Checked {
         if has_restarted {
             self.health = Health::default();
         }
+        if self.report.cannot_save() {
+            // That has an alarm of its own, and explains why the member lacks the document.
+            self.health.in_heartbeats = Presence::default();
+        }
 
         self.report_age = self.report_age.saturating_add(1);
         if has_restarted || self.report_age > GRACE_TICKS {
@@ -116,15 +122,20 @@ impl Checked {
         health.in_probes.tick(tick, core::mem::take(&mut health.has_answered_probe));
 
         let age = answer.map_or(Duration::MAX, |answer| now - answer.heartbeat_sent);
+        health.cover.tick();
         health.in_heartbeats.tick(tick, age < timing.election_timeout_max);
         health.clock.tick(tick, timing, answer.filter(|_| age < timing.election_timeout_min));
     }
 
-    /// Counts the time since the previous update that the member's promise to this leader has not covered.
-    pub(super) fn check_promise(&mut self, since: Instant, now: Instant, timing: &Timing, answer: Answer) {
-        if now - answer.heartbeat_sent < timing.election_timeout_max * OUTAGE_TIMEOUTS_MAX {
-            self.health.in_heartbeats.note_absence(now - answer.promised_until.max(since));
+    /// Counts the part of a period that the member has not covered, and then takes its latest answer.
+    pub(super) fn check_answer(&mut self, period: Option<&Period>, tick: Duration, timing: &Timing, answer: &Answer) {
+        let health = &mut self.health;
+        if let Some(period) = period
+            && period.end - answer.heartbeat_sent < timing.election_timeout_max * OUTAGE_TIMEOUTS_MAX
+        {
+            health.in_heartbeats.note_absence(health.cover.gap(period));
         }
+        health.cover.extend(answer, tick);
     }
 
     /// Lets a heartbeat interval pass, and returns whether the member gets a probe in it.

@@ -1,8 +1,8 @@
 //! Notices a member that only seems to be there.
 //!
-//! The measure is its *absence*: the time in which its answers alone would not have kept a lease. After the death of
-//! another member, the output would be off for that time. The leader reads it from the promises, and a follower from
-//! the answers to its probes.
+//! The measure is its *absence*: the time in which its answers alone would not have kept the output on. After the death
+//! of another member, the output would be off for that time. The leader gets it from the module `cover`, and a follower
+//! from the answers to its probes.
 //!
 //! With [`crate::Timing::ETHERNET`], one second of absence is forgiven in 400 s, and 7 s raise the alarm for 600 s. A
 //! member that loses 5 % of its datagrams is absent for 0.4 s in 400 s. At 30 % it is 100 s, so the alarm takes 30 s. An
@@ -110,7 +110,7 @@ mod tests {
             for seconds in (0..=20).step_by(2) {
                 let heartbeat_sent = Instant::from_secs(seconds);
                 let timestamp = Instant::from_millis(70_000 + seconds * 10 * percent);
-                let answer = Answer { heartbeat_sent, timestamp, promised_until: Instant::MAX };
+                let answer = Answer { heartbeat_sent, timestamp, promised_until: Instant::MAX, lag: Duration::ZERO };
                 check.tick(TICK, &Timing::ETHERNET, Some(answer));
             }
             assert_eq!(check.has_failed(), has_failed, "{percent} %");
