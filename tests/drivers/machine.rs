@@ -8,6 +8,9 @@
 
 use std::{mem, time::Duration};
 
+/// A document with a value of this size is longer than all other datagrams.
+const LONG_VALUE_SIZE: usize = 64;
+
 #[derive(Default)]
 pub(super) struct Machine {
     /// The output that was on last.
@@ -18,6 +21,7 @@ pub(super) struct Machine {
     pub(super) glitching: Option<u16>,
     /// How often a work has started.
     pub(super) starts: usize,
+    pub(super) has_long_value: bool,
     pub(super) wants_write: bool,
     pub(super) wants_write_at_next_start: bool,
     /// The first rule that was broken. A panic would not do, because the driver for tokio catches it.
@@ -50,7 +54,7 @@ impl Machine {
 
     /// Records that a work starts with this shared value.
     pub(super) fn start_work(&mut self, now: Duration, node: u16, value: &[u8]) {
-        let set_point = value.try_into().map_or(0, u32::from_le_bytes);
+        let set_point = value.first_chunk().copied().map_or(0, u32::from_le_bytes);
         self.journal.push((now, format!("  node {node} starts its work with set-point {set_point}")));
         if set_point < self.acknowledged {
             self.fail(format!("node {node} has set-point {set_point}, but {} was acknowledged", self.acknowledged));
@@ -84,6 +88,15 @@ impl Machine {
             self.latest_set_point += 1;
             self.latest_set_point
         })
+    }
+
+    /// Returns the shared value for a set-point.
+    pub(super) fn value(&self, set_point: u32) -> Vec<u8> {
+        let mut value = set_point.to_le_bytes().to_vec();
+        if self.has_long_value {
+            value.resize(LONG_VALUE_SIZE, 0);
+        }
+        value
     }
 
     pub(super) fn acknowledge(&mut self, now: Duration, set_point: u32) {

@@ -116,7 +116,8 @@ impl Program {
     async fn write_set_point<N: Node>(&self, node: &N) -> Result<(), &'static str> {
         let Some(set_point) = self.machine.borrow_mut().next_set_point() else { return Ok(()) };
         let began_at = N::now();
-        let result = node.write_value(&set_point.to_le_bytes()).await;
+        let value = self.machine.borrow().value(set_point);
+        let result = node.write_value(&value).await;
 
         let mut machine = self.machine.borrow_mut();
         match result {

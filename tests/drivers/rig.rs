@@ -6,6 +6,9 @@ use symphony_raft::{Alarm, Member, ValueError};
 
 use super::{Dice, Program};
 
+/// docs/protocol.md: only a datagram with a document has more than 99 bytes.
+const SHORT_SIZE_MAX: usize = 99;
+
 /// Nodes of one driver, with their power, their storage and their network.
 pub(crate) trait Rig {
     type Node: Node;
@@ -76,11 +79,14 @@ pub(crate) trait Node {
 pub(crate) struct Quality {
     pub(crate) loss_per_mille: u64,
     pub(crate) delay: Duration,
+    /// Loses each datagram that is longer than any message or handshake, as a socket with a small buffer does.
+    pub(crate) loses_long: bool,
 }
 
 impl Quality {
-    pub(crate) fn loses(self, dice: &mut Dice) -> bool {
-        self.loss_per_mille > 0 && dice.chance(self.loss_per_mille)
+    /// Returns whether a datagram of `size` bytes is lost.
+    pub(crate) fn loses(self, size: usize, dice: &mut Dice) -> bool {
+        self.loses_long && size > SHORT_SIZE_MAX || self.loss_per_mille > 0 && dice.chance(self.loss_per_mille)
     }
 }
 

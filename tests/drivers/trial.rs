@@ -184,9 +184,17 @@ impl<R: Rig> Trial<R> {
     async fn begin_flaw(&mut self) -> Result<(), String> {
         match self.flaw {
             Flaw::BadLinks(quality) => self.set_links(self.victim, self.only_to, quality),
-            // The driver for tokio does not watch when its work loads a timer.
-            Flaw::SlowSteps(_) if Self::IS_REAL_TIME => {}
-            Flaw::SlowSteps(time) => self.work.set(Work::Steps(time)),
+            Flaw::LongValue => {
+                self.set_links(self.victim, self.only_to, Quality { loses_long: true, ..Quality::default() });
+                let mut machine = self.machine.borrow_mut();
+                machine.has_long_value = true;
+                machine.wants_write = true;
+            }
+            Flaw::LateAnswers { delay, step } => {
+                self.set_links(self.victim, None, Quality { delay, ..Quality::default() });
+                self.slow_down_steps(step);
+            }
+            Flaw::SlowSteps(time) => self.slow_down_steps(time),
             Flaw::Flickers { .. } => self.next_flicker_at = R::Node::now(),
             Flaw::Harmless(quality) => {
                 self.ids().for_each(|id| self.set_links(id, None, quality));
@@ -199,6 +207,13 @@ impl<R: Rig> Trial<R> {
             }
         }
         Ok(())
+    }
+
+    fn slow_down_steps(&self, time: Duration) {
+        // The driver for tokio does not watch when its work loads a timer.
+        if !Self::IS_REAL_TIME {
+            self.work.set(Work::Steps(time));
+        }
     }
 
     async fn flicker(&mut self) {

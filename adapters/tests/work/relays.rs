@@ -82,7 +82,7 @@ impl Relays {
                 // Some systems report here that an earlier datagram has found its node switched off.
                 let Ok(length) = entrance.recv(&mut buffer).await else { continue };
                 let quality = qualities.borrow().get(&link).copied().unwrap_or_default();
-                if cuts.borrow().contains(&link) || quality.loses(&mut dice) {
+                if cuts.borrow().contains(&link) || quality.loses(length, &mut dice) {
                     continue;
                 }
 

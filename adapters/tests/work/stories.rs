@@ -42,7 +42,7 @@ const STORIES_AT_ONCE: usize = 8;
 async fn one_output_is_on_or_an_alarm_says_why() {
     let all_stories = async {
         let mut stories = JoinSet::new();
-        let mut seeds = 0..env::var("SEEDS").map_or(6, |seeds| seeds.parse().unwrap());
+        let mut seeds = 0..env::var("SEEDS").map_or(8, |seeds| seeds.parse().unwrap());
         loop {
             for seed in seeds.by_ref().take(STORIES_AT_ONCE - stories.len()) {
                 stories.spawn_local(async move {

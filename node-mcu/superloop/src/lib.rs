@@ -1,6 +1,6 @@
 //! The pump of `docs/two-controllers.md` as a superloop on smoltcp. Both controllers and the witness run it.
 //!
-//! Pass the setup of [`set_up`] to [`Node::new`], and then call [`control`] and [`serve`] for ever. Between two turns, the
+//! Pass the setup of [`set_up`] to [`PumpNode::new`], and then call [`control`] and [`serve`] for ever. Between two turns, the
 //! board may sleep for the time that `serve` returns, or until a frame arrives.
 
 #![no_std]
@@ -22,11 +22,14 @@ pub use self::{
 /// Room for five members and a spare.
 pub const PEERS_MAX: usize = 5;
 
-/// Room for the set-point, in bytes.
-pub const VALUE_MAX: usize = 4;
+/// Room for the set-point and for further settings, in bytes. It must be the same on all boards.
+pub const VALUE_MAX: usize = 64;
 
 /// The node of a board.
-pub type Node = SupervisedNode<PEERS_MAX, VALUE_MAX>;
+pub type PumpNode = SupervisedNode<PEERS_MAX, VALUE_MAX>;
+
+#[doc(hidden)]
+pub use PumpNode as Node;
 
 /// The longest time between two steps of the control loop.
 const STEP: Duration = Duration::from_millis(50);
@@ -47,13 +50,13 @@ pub fn set_up<B: Board>(
     board: &mut B,
 ) -> Result<(Setup<PEERS_MAX, VALUE_MAX>, Store), StartError<B::Error>> {
     let mut store = Store::new(board, B::STATE_PAGES, B::ERASURES);
-    let state = store.load(board, salt, &mut [0; Node::BUFFER_SIZE]).map_err(StartError::Flash)?;
+    let state = store.load(board, salt, &mut [0; PumpNode::BUFFER_SIZE]).map_err(StartError::Flash)?;
     let setup = Setup::new(config, state, RELAY_OPENS).map_err(StartError::Setup)?;
     Ok((setup, store))
 }
 
 /// Takes one step of the work.
-pub fn control(node: &mut Node, board: &mut impl Board) {
+pub fn control(node: &mut PumpNode, board: &mut impl Board) {
     match node.work(board.now()) {
         Work::Run(lease) => match regulate(node, board) {
             Some(()) => board.run_pump_for(lease.remaining(board.now())),
@@ -72,8 +75,8 @@ pub fn control(node: &mut Node, board: &mut impl Board) {
 }
 
 /// Moves datagrams and states, and returns the time until the next turn.
-pub fn serve(node: &mut Node, store: &mut Store, board: &mut impl Board, network: &mut impl Network) -> Duration {
-    let mut buffer = [0; Node::BUFFER_SIZE];
+pub fn serve(node: &mut PumpNode, store: &mut Store, board: &mut impl Board, network: &mut impl Network) -> Duration {
+    let mut buffer = [0; PumpNode::BUFFER_SIZE];
     for _ in 0..DATAGRAMS_PER_TURN {
         let Some(datagram) = network.receive(board.now(), &mut buffer) else { break };
         let _ = node.receive(board.now(), datagram);
@@ -93,7 +96,7 @@ pub fn serve(node: &mut Node, store: &mut Store, board: &mut impl Board, network
     }
 }
 
-fn regulate(node: &mut Node, board: &mut impl Board) -> Option<()> {
+fn regulate(node: &mut PumpNode, board: &mut impl Board) -> Option<()> {
     board.regulate(node.value().try_into().map_or(FIRST_SET_POINT, u16::from_le_bytes))?;
     if let Some(entered) = board.read_keypad() {
         node.write_value(board.now(), &entered.to_le_bytes()).ok()?;

@@ -14,6 +14,8 @@ use smoltcp::wire::{IpProtocol, Ipv4Packet, Ipv4Repr};
 
 use crate::{Dice, dhcp, drivers::Quality};
 
+const ETHERNET_IP_AND_UDP_HEADERS: usize = 14 + 20 + 8;
+
 pub(crate) const IPV4: [u8; 2] = [0x08, 0x00];
 const ARP: [u8; 2] = [0x08, 0x06];
 pub(crate) const GATEWAY: [u8; 6] = [2, 9, 9, 9, 9, 9];
@@ -111,7 +113,8 @@ impl Network {
 
     fn forward(&mut self, from: Ipv4Addr, to: Ipv4Addr, frame: &[u8]) {
         let quality = self.qualities.get(&(from, to)).copied().unwrap_or_default();
-        if self.cuts.contains(&(from, to)) || quality.loses(&mut self.dice) {
+        let datagram_size = frame.len().saturating_sub(ETHERNET_IP_AND_UDP_HEADERS);
+        if self.cuts.contains(&(from, to)) || quality.loses(datagram_size, &mut self.dice) {
             return;
         }
 

@@ -32,7 +32,7 @@ fn one_output_is_on_or_an_alarm_says_why() {
 
 #[test]
 fn a_flaw_does_no_harm_or_raises_an_alarm() {
-    for_seeds(27, |seed| {
+    for_seeds(55, |seed| {
         if let Err(report) = block_on(play_flaw(seed, Plant::switched_off(seed, BOARDS))) {
             panic!("{report}");
         }

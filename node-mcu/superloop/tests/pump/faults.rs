@@ -27,7 +27,8 @@ crate::in_both_languages!(10:
     a_tick_that_stops_during_an_erasure_closes_no_second_relay,
     a_tick_that_wraps_raises_an_alarm_and_prolongs_no_backoff,
     storage_of_any_speed_lets_the_pump_run_or_raises_an_alarm,
-    a_slow_save_is_named_for_as_long_as_it_is_the_latest,
+    a_slow_save_is_named_for_ten_minutes,
+    a_slow_first_save_raises_no_alarm,
     a_send_that_waits_is_named,
     work_that_blocks_is_named_for_ten_minutes,
     failed_saves_raise_an_alarm_and_are_repeated_rarely,
@@ -74,6 +75,15 @@ impl<F: Firmware> Plant<F> {
     pub(crate) fn has_pumped(&self, id: u16, seconds: u64) -> bool {
         let since = NOW.get() - Duration::from_secs(seconds);
         self.hardware(id).closed.last().is_some_and(|closed| closed.start <= since && NOW.get() < closed.end)
+    }
+
+    /// Returns the share of the last seconds in which a relay was closed.
+    pub(crate) fn pumping_share(&self, id: u16, seconds: u64) -> f64 {
+        let since = NOW.get() - Duration::from_secs(seconds);
+        let hardware = self.hardware(id);
+        let micros =
+            hardware.closed.iter().map(|closed| (closed.end.min(NOW.get()) - closed.start.max(since)).as_micros());
+        micros.sum::<u64>() as f64 / (seconds as f64 * 1e6)
     }
 
     pub(crate) fn has_lamp_on(&self) -> bool {
@@ -269,12 +279,23 @@ fn storage_of_any_speed_lets_the_pump_run_or_raises_an_alarm<F: Firmware>(seed: 
     }
 }
 
-fn a_slow_save_is_named_for_as_long_as_it_is_the_latest<F: Firmware>(seed: u64) {
+fn a_slow_save_is_named_for_ten_minutes<F: Firmware>(seed: u64) {
     let mut plant = Plant::<F>::pumping(seed);
     plant.hardware(2).time_per_byte = Duration::from_millis(10);
     plant.hardware(1).keypad = Some(200);
-    plant.wait(700);
+    plant.wait(590);
     assert!(plant.has_alarm(2, Alarm::LoopStalled(Stall::Save)));
+    plant.wait(30);
+    assert!(!plant.has_lamp_on());
+}
+
+fn a_slow_first_save_raises_no_alarm<F: Firmware>(seed: u64) {
+    let mut plant = Plant::<F>::switched_off(seed);
+    (1..=3).for_each(|id| plant.hardware(id).time_per_page = Duration::from_millis(1300));
+    plant.start_all(Timing::ETHERNET);
+    plant.wait(60);
+    assert_eq!(plant.hardware(1).erasures, 1);
+    assert!(plant.has_pumped(1, 5) && !plant.has_lamp_on());
 }
 
 fn a_send_that_waits_is_named<F: Firmware>(seed: u64) {

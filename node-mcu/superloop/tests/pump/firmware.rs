@@ -7,6 +7,9 @@ use symphony_raft::{Duration, Member, Timing, ValueError};
 use crate::{drivers::View, hardware::Wiring};
 
 pub(crate) trait Firmware: Sized + 'static {
+    /// The bytes of a frame before its datagram.
+    const FRAME_HEADERS: usize;
+
     /// Returns none if the firmware refuses to start.
     fn start(settings: &Settings, wiring: Wiring) -> Option<Self>;
     fn control(&mut self);

@@ -38,6 +38,7 @@ pub(crate) struct Hardware {
     pub(crate) erasures: usize,
     pub(crate) is_storage_broken: bool,
     pub(crate) time_per_byte: Duration,
+    pub(crate) time_per_page: Duration,
     /// The tick stands still for this time in each save.
     pub(crate) erasure: Duration,
     /// The power fails after this many more bytes.
@@ -68,7 +69,7 @@ impl Default for Cells {
 #[derive(Clone)]
 pub(crate) struct Frame {
     pub(crate) arrives_at: Instant,
-    bytes: Rc<[u8]>,
+    pub(crate) bytes: Rc<[u8]>,
 }
 
 /// The firmware's access to its hardware.
@@ -150,6 +151,7 @@ impl NorFlash for Wiring {
     fn erase(&mut self, from: u32, to: u32) -> Result<(), Self::Error> {
         let hardware = &mut *self.0.borrow_mut();
         if hardware.has_power() {
+            hardware.block_for(hardware.time_per_page);
             hardware.erasures += 1;
             hardware.flash.0[from as usize..to as usize].fill(0xff);
         }

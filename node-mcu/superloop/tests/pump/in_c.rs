@@ -112,6 +112,8 @@ impl Drop for InC {
 }
 
 impl Firmware for InC {
+    const FRAME_HEADERS: usize = 0;
+
     fn start(settings: &Settings, board: Wiring) -> Option<Self> {
         let members: Vec<_> = settings.members.iter().map(member_to_c).collect();
         let Timing { heartbeat_interval, election_timeout_min, election_timeout_max, .. } = settings.timing;
@@ -170,7 +172,7 @@ impl Firmware for InC {
     }
 
     fn value(&self) -> Vec<u8> {
-        let mut value = [0; 8];
+        let mut value = [0; symphony_superloop::VALUE_MAX];
         let size = unsafe { sy_supervised_read_value(self.enter(), value.as_mut_ptr(), value.len()) };
         value[..size.try_into().unwrap()].to_vec()
     }

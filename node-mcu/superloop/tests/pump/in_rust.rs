@@ -12,7 +12,7 @@ use smoltcp::{
 use symphony_raft::{
     ClusterId, Command, Config, Duration, Key, KeyRing, Member, NodeId, ValueError, flash::Store, supervised::Work,
 };
-use symphony_superloop::{Board, Node, PEERS_MAX, Smoltcp, control, serve, set_up};
+use symphony_superloop::{Board, PEERS_MAX, PumpNode, Smoltcp, control, serve, set_up};
 
 use crate::{
     drivers::View,
@@ -23,20 +23,23 @@ use crate::{
 const PORT: u16 = 7400;
 
 pub(crate) struct InRust {
-    node: Node,
+    node: PumpNode,
     store: Store,
     board: Wiring,
     network: Smoltcp<'static, Wiring>,
 }
 
 impl Firmware for InRust {
+    /// Those of Ethernet, IP and UDP.
+    const FRAME_HEADERS: usize = 14 + 20 + 8;
+
     fn start(settings: &Settings, mut board: Wiring) -> Option<Self> {
         let Settings { id, ref members, join, timing, key, seed, salt } = *settings;
         let configure = if join { Config::join } else { Config::new };
         let keys = KeyRing::new(Key::new(1, [key; 32]));
         let config = configure(ClusterId([1; 16]), NodeId(id), members, timing, keys, seed).unwrap();
         let (setup, store) = set_up(config, salt.to_le_bytes(), &mut board).ok()?;
-        let node = Node::new(setup, board.now());
+        let node = PumpNode::new(setup, board.now());
         Some(Self { node, store, network: network(id as u8, board.clone()), board })
     }
 
@@ -111,7 +114,7 @@ fn network(host: u8, mut device: Wiring) -> Smoltcp<'static, Wiring> {
 }
 
 fn packet_buffer() -> PacketBuffer<'static> {
-    PacketBuffer::new(vec![PacketMetadata::EMPTY; PEERS_MAX].leak(), vec![0; PEERS_MAX * Node::BUFFER_SIZE].leak())
+    PacketBuffer::new(vec![PacketMetadata::EMPTY; PEERS_MAX].leak(), vec![0; PEERS_MAX * PumpNode::BUFFER_SIZE].leak())
 }
 
 pub(crate) struct Received(Rc<[u8]>);

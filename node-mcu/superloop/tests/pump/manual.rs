@@ -49,6 +49,50 @@ fn lifetimes() {
     assert!(include_str!("../../../../docs/boards.md").contains(&table), "docs/boards.md has another table");
 }
 
+/// Finds the longest turn that does no harm in any seed, in steps of 10 ms.
+#[test]
+fn longest_turn() {
+    let is_harmless = |millis: &u64| (0..48).all(|seed| survives_turns(seed, millis * 1000));
+    let longest = (100..).step_by(10).take_while(is_harmless).last().unwrap();
+    println!("turns of up to {longest} ms stop no output, and raise no alarm");
+
+    let checklist = include_str!("../../../../docs/own-firmware.md");
+    let allowed = checklist.split_once("a turn may take ").unwrap().1.split_once(" ms").unwrap().0;
+    assert!(allowed.parse::<u64>().unwrap() <= longest);
+}
+
+/// Returns whether the pump runs without a break, beside new set-points: first without an alarm, and then without one
+/// of the boards. The turns of all boards take up to `micros`.
+fn survives_turns(seed: u64, micros: u64) -> bool {
+    let mut plant = Plant::<InRust>::pumping(seed);
+
+    // The turns are equal, differ a little, or differ much. The controllers spend them in the step or in the self-test.
+    let shortest = micros * [100, 95, 80, 50][seed as usize % 4] / 100;
+    let is_in_step = seed % 8 < 4;
+    let run = |plant: &mut Plant<InRust>, seconds: u64| {
+        for tenth in 0..seconds * 10 {
+            for id in 1..=3 {
+                let time = Duration::from_micros(plant.dice.within(shortest..=micros));
+                let hardware = &mut *plant.hardware(id);
+                *(if is_in_step && id != 3 { &mut hardware.time_per_step } else { &mut hardware.time_per_test }) = time;
+            }
+            if tenth % 400 == 399 {
+                enter_set_point(plant);
+            }
+            plant.pass(Duration::from_millis(100));
+        }
+    };
+
+    run(&mut plant, 600);
+    if !plant.has_pumped(1, 600) || plant.has_lamp_on() {
+        return false;
+    }
+    let dead = seed as u16 % 3 + 1;
+    plant.running.remove(&dead);
+    run(&mut plant, 330);
+    plant.has_pumped(if dead == 1 { 2 } else { 1 }, 300)
+}
+
 fn a_board_is_replaced_as_described<F: Firmware>(seed: u64) {
     let mut plant = Plant::<F>::pumping(seed);
     let members = [Member::voter(1).with_priority(1), Member::voter(2), Member::witness(4)];

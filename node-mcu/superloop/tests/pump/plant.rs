@@ -128,7 +128,7 @@ impl<F: Firmware> Plant<F> {
         for frame in frames {
             for to in self.running.keys().filter(|to| **to != from && !self.cuts.contains(&(from, **to))) {
                 let quality = self.qualities.get(&(from, *to)).copied().unwrap_or_default();
-                if quality.loses(&mut self.dice) {
+                if quality.loses(frame.bytes.len().saturating_sub(F::FRAME_HEADERS), &mut self.dice) {
                     continue;
                 }
                 let mut frame = frame.clone();

@@ -20,7 +20,7 @@ use crate::{
 };
 
 crate::in_both_languages!(90: one_output_is_on_or_an_alarm_says_why);
-crate::in_both_languages!(27: a_flaw_does_no_harm_or_raises_an_alarm);
+crate::in_both_languages!(55: a_flaw_does_no_harm_or_raises_an_alarm);
 
 fn one_output_is_on_or_an_alarm_says_why<F: Firmware>(seed: u64) {
     finish(play(seed, Plant::<F>::switched_off(seed)));
