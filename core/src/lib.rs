@@ -8,16 +8,25 @@
 //!
 //! A [`SupervisedNode`] runs your work on one machine at a time, moves it when it fails, and raises alarms. The program
 //! brings a socket, a clock, two pages of [`flash`], and a hardware timer that switches its output off. Here, two
-//! controllers and a witness drive a pump. `Board` and `Network` are your own drivers, and the board is a `NorFlash`:
+//! controllers and a witness drive a pump. `URL` is the address of the repository:
+//!
+//! ```toml
+//! [dependencies]
+//! symphony-raft = { git = "URL" }
+//! ```
+//!
+//! `Board` and `Network` are your own drivers, and the board is a `NorFlash`:
 //!
 //! ```no_run
 //! use symphony_raft::{
-//!     ClusterId, Config, Duration, Member, Output, SupervisedNode, Timing,
+//!     ClusterId, Config, Duration, Key, KeyRing, Member, NodeId, Output, SupervisedNode, Timing,
 //!     flash::Store,
 //!     supervised::{Setup, Work},
 //! };
-//! # use symphony_raft::{Instant, KeyRing, NodeId, flash::{NorFlash, NorFlashErrorKind}};
+//! # use symphony_raft::{Instant, flash::{NorFlash, NorFlashErrorKind}};
 //! # pub trait Board: NorFlash<Error = NorFlashErrorKind> {
+//! #     fn read_address_switches(&self) -> u16;
+//! #     fn read_secret(&self) -> [u8; 32];
 //! #     fn now(&self) -> Instant;
 //! #     fn run_pump_for(&mut self, _: Duration);
 //! #     fn test_sensor(&mut self) -> bool;
@@ -28,22 +37,26 @@
 //! #     fn receive<'a>(&mut self, _: Instant, _: &'a mut [u8]) -> Option<&'a mut [u8]>;
 //! #     fn broadcast(&mut self, _: Instant, _: &[u8]);
 //! # }
-//! # fn regulate(_: &mut Node, _: &mut impl Board) -> Option<()> { None }
+//! # fn regulate(_: &mut PumpNode, _: &mut impl Board) -> Option<()> { None }
 //! # fn sleep_unless_a_datagram_arrives(_: Duration) {}
 //! # fn random() -> u64 { 1 }
 //!
-//! type Node = SupervisedNode<3>; // Room for two peers and a spare.
+//! type PumpNode = SupervisedNode<3>; // Room for two peers and a spare.
 //! const RELAY_OPENS: Duration = Duration::from_millis(25);
 //! const STEP: Duration = Duration::from_millis(50);
 //! const DATAGRAMS_PER_TURN: usize = 32;
 //!
-//! # fn run(id: NodeId, keys: KeyRing, mut board: impl Board, mut network: impl Network)
+//! # fn run(mut board: impl Board, mut network: impl Network)
 //! # -> Result<(), Box<dyn std::error::Error>> {
+//! let id = NodeId(board.read_address_switches()); // 1, 2 or 3.
+//! // Key number 1: 32 random bytes that all members share, such as those of `head -c 32 /dev/urandom`.
+//! let keys = KeyRing::new(Key::new(1, board.read_secret()));
+//!
 //! let members = [Member::voter(1), Member::voter(2), Member::witness(3)];
 //! let config = Config::new(ClusterId(*b"pumping station "), id, &members, Timing::ETHERNET, keys, random())?;
 //! let mut store = Store::new(&board, 0..8192, 10_000); // Two pages of 10,000 erasures.
-//! let state = store.load(&mut board, random().to_le_bytes(), &mut [0; Node::BUFFER_SIZE])?;
-//! let mut node = Node::new(Setup::new(config, state, RELAY_OPENS)?, board.now());
+//! let state = store.load(&mut board, random().to_le_bytes(), &mut [0; PumpNode::BUFFER_SIZE])?;
+//! let mut node = PumpNode::new(Setup::new(config, state, RELAY_OPENS)?, board.now());
 //! loop {
 //!     control(&mut node, &mut board);
 //!     sleep_unless_a_datagram_arrives(serve(&mut node, &mut store, &mut board, &mut network));
@@ -51,7 +64,7 @@
 //! # }
 //!
 //! /// Takes one step of the work.
-//! pub fn control(node: &mut Node, board: &mut impl Board) {
+//! pub fn control(node: &mut PumpNode, board: &mut impl Board) {
 //!     match node.work(board.now()) {
 //!         Work::Run(lease) => match regulate(node, board) {
 //!             Some(()) => board.run_pump_for(lease.remaining(board.now())),
@@ -70,8 +83,8 @@
 //! }
 //!
 //! /// Moves datagrams and states, and returns the time until the next turn.
-//! pub fn serve(node: &mut Node, store: &mut Store, board: &mut impl Board, network: &mut impl Network) -> Duration {
-//!     let mut buffer = [0; Node::BUFFER_SIZE];
+//! pub fn serve(node: &mut PumpNode, store: &mut Store, board: &mut impl Board, network: &mut impl Network) -> Duration {
+//!     let mut buffer = [0; PumpNode::BUFFER_SIZE];
 //!     for _ in 0..DATAGRAMS_PER_TURN {
 //!         let Some(datagram) = network.receive(board.now(), &mut buffer) else { break };
 //!         let _ = node.receive(board.now(), datagram);
@@ -95,8 +108,8 @@
 //! `regulate` is one step of your work, and returns `None` if that fails. To leave a set-point of two bytes to the
 //! successor, make room for it with `SupervisedNode<3, 2>`, and call [`SupervisedNode::write_value`] there.
 //!
-//! A turn may take a third of a lease: 0.3 s with this timing. `node-mcu/superloop` in the repository is the whole
-//! controller, on smoltcp. Before you ship, go through the checklist in `docs/own-firmware.md` there.
+//! `node-mcu/superloop` in the repository is the whole controller, on smoltcp. Before you ship, go through the checklist
+//! in `docs/own-firmware.md` there. It also says how long a turn of the loop may take.
 //!
 //! # On embassy
 //!
@@ -228,7 +241,7 @@ pub use limits::DATAGRAM_SIZE_MAX;
 pub use node::{Node, Output};
 pub use state::PersistentState;
 pub use stored::StoredState;
-#[doc(no_inline)]
+#[doc(inline)]
 pub use supervised::SupervisedNode;
 pub use time::{Duration, Instant};
 pub use types::{ClusterId, NodeId, Role, Term};

@@ -22,7 +22,7 @@
 //
 // It runs your work on one device at a time, moves it when it fails, and raises alarms. The library has no sockets, clock,
 // threads or malloc. Here, two controllers and a witness drive a pump. You write the functions that begin with board_ or my_,
-// and examples/pump/board.h describes the first kind. A turn may take a third of a lease: 0.3 s with this timing.
+// and examples/pump/board.h describes the first kind. docs/own-firmware.md says how long a turn may take.
 //
 //     enum {
 //         STEP_US = 50000,         // The longest time between two steps of the control loop.
@@ -329,7 +329,7 @@ typedef enum {
     SY_ALARM_WORK_INTERRUPTED = 128,
     // A member saves too often for its flash. Look for frequent values and elections.
     SY_ALARM_FLASH_WEARS = 129,
-    // A member answers too little of the time. Check its network and its load.
+    // A member answers too rarely or too late, or misses changes. Check its load, and that long datagrams reach it.
     SY_ALARM_MEMBER_UNRELIABLE = 130,
     // A member's clock stands, or has another speed than this node's.
     SY_ALARM_CLOCK_DIFFERS = 131,
@@ -542,7 +542,7 @@ typedef enum {
     SY_ERROR_FLASH_DRIVER = -120,
     // The range needs two whole pages that each hold a state, with words of up to 32 bytes. Is `erasures` set?
     SY_ERROR_FLASH_RANGE = -121,
-    // The pages hold no state. Erase them, and give a node that has run a new id.
+    // The pages hold no state. Erase them, and give a node that has run a new id. Flash that does not erase to 0xff needs slots.
     SY_ERROR_FLASH_DAMAGED = -122,
     // A later or larger library has written the pages. Keep them, and run that library.
     SY_ERROR_FLASH_INCOMPATIBLE = -123,
