@@ -49,7 +49,7 @@ pub(super) fn draw_flaw(seed: u64, dice: &mut Dice, timeout: Duration) -> Flaw {
         5 => Flaw::Flickers { what: Flicker::SetPoint, period, share: 0.0 },
         6 => Flaw::LongValue,
         7 => Flaw::LateAnswers {
-            delay: timeout.mul_f64(strength(dice, 0.05, 0.2)),
+            delay: timeout.mul_f64(strength(dice, 0.08, 0.18)),
             step: timeout.mul_f64(strength(dice, 0.05, 0.2)),
         },
         8 => Flaw::SlowSteps(time),

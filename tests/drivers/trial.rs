@@ -39,13 +39,19 @@ const CHECKS_PER_TIMEOUT: u32 = 4;
 /// Plays the flaw of a seed. An error is a report for people.
 pub(crate) async fn play_flaw<R: Rig>(seed: u64, rig: R) -> Result<(), String> {
     let mut dice = Dice(Dice(seed).next());
-    let members = draw_founders(dice.within(0..=2), &mut dice);
+    let mut members = draw_founders(dice.within(0..=2), &mut dice);
     let flaw = draw_flaw(seed, &mut dice, R::Node::TIMEOUT);
+    // Any other cluster, link or death mostly hides these two flaws.
+    let is_worst_case = matches!(flaw, Flaw::LongValue | Flaw::LateAnswers { .. }) && dice.chance(750);
+    if is_worst_case {
+        members = vec![Member::voter(1).with_priority(1), Member::voter(2), Member::witness(3)];
+    }
+
     let size = members.len() as u64;
-    let victim = dice.within(1..=size) as u16;
+    let victim = dice.within(if is_worst_case { 2 } else { 1 }..=size) as u16;
     // The flaw is in the victim's link to one member, or in all its links.
-    let only_to = dice.chance(500).then_some(victim % size as u16 + 1);
-    let dies = dice.chance(500).then_some(dice.within(1..=size) as u16);
+    let only_to = (!is_worst_case && dice.chance(500)).then_some(victim % size as u16 + 1);
+    let dies = (!is_worst_case && dice.chance(500)).then_some(dice.within(1..=size) as u16);
 
     let mut trial = Trial {
         rig,
