@@ -73,6 +73,11 @@ class Clone:
             script = script.replace("compose up --build", "compose up")
         return self.run(script.replace(":2121", f":{self.ftp_port}"))
 
+    def run_from_readme(self, command):
+        """Runs a command that a step of the README names in its text."""
+        assert f"`{command}`" in self.section("README.md", "The Compose cluster")
+        return self.run(command)
+
     def gateway(self, network):
         """Returns this machine's address in a network of the project."""
         return json.loads(self.run(f"docker network inspect {PROJECT}_{network}"))[0]["IPAM"]["Config"][0]["Gateway"]
@@ -123,6 +128,8 @@ def test_from_a_fresh_clone_to_an_alert(browser):
             with tenant(clone.gateway("users"), company / "smtp.pem", company / "smtp.key") as mailbox:
                 visit(page, f"{clone.url}/app/settings")
                 change_to_oauth(page, mailbox)
+
+            stop_and_remove(clone, page, site)
 
 
 @contextmanager
@@ -255,6 +262,21 @@ def kill_the_leader(clone, page):
     visit(page, f"{clone.url}/app/cluster")
     expect(page.locator("#leader")).to_have_text(f"Node {leader()} leads")
     screenshot(page, "compose-cluster")
+
+    clone.run_from_readme("docker compose up --wait")
+    assert f"web{old}" in clone.run("docker compose ps --services --status running").split()
+
+
+def stop_and_remove(clone, page, site):
+    """A stop keeps the data and the login, and a removal leaves nothing but the images."""
+    page.goto("about:blank")
+    clone.run_from_readme("docker compose down")
+    clone.run_from_readme("docker compose up --wait")
+    wait_for("the stored price", lambda: "€179.00" in page.request.get(site).text())
+
+    clone.obey(MANUAL, "Stop or remove")
+    for kind in ["container ls --all", "network ls", "volume ls"]:
+        assert not clone.run(f"docker {kind} --quiet --filter label=com.docker.compose.project={PROJECT}"), kind
 
 
 def link_in(printed):

@@ -53,6 +53,7 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("docs/cluster.md", "Install the Debian package", Scripts(&["tests/debian/boot", "tests/debian/package"])),
     ("docs/cluster.md", "Start the services", Scripts(&["tests/debian/boot", "tests/debian/package"])),
     ("docs/cluster.md", "", Here(&["openssl"], reader::founds_a_cluster)),
+    ("docs/compose.md", "Stop or remove", Reads("tests/browser/compose.py")),
     ("docs/compose.md", "Log in", Reads("tests/browser/compose.py")),
     ("docs/compose.md", "Add a product", Reads("tests/browser/compose.py")),
     ("docs/compose.md", "Send real mail", Reads("tests/browser/compose.py")),
