@@ -7,15 +7,16 @@
 //! # A supervised node
 //!
 //! A [`SupervisedNode`] runs your work on one machine at a time, moves it when it fails, and raises alarms. The program
-//! brings a socket, a clock, two pages of [`flash`], and a hardware timer that switches its output off. Here, two
-//! controllers and a witness drive a pump. `URL` is the address of the repository:
+//! brings a socket, a clock, two pages of [`flash`], and a hardware timer that switches its output off. In its
+//! `Cargo.toml`, `URL` is the address of the repository:
 //!
 //! ```toml
 //! [dependencies]
 //! symphony-raft = { git = "URL" }
 //! ```
 //!
-//! `Board` and `Network` are your own drivers, and the board is a `NorFlash`:
+//! Here, two controllers and a witness drive a pump. `Board` and `Network` are your own drivers, and the board is a
+//! `NorFlash`:
 //!
 //! ```no_run
 //! use symphony_raft::{

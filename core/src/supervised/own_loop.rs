@@ -16,9 +16,9 @@ pub(super) struct OwnLoop<const V: usize> {
 }
 
 impl<const V: usize> OwnLoop<V> {
-    pub(super) fn new(timing: &Timing, stop_time: Duration, now: Instant) -> Self {
+    pub(super) fn new(timing: &Timing, stop_time: Duration, is_new_node: bool, now: Instant) -> Self {
         Self {
-            pace: Pace::new(timing, stop_time, now),
+            pace: Pace::new(timing, stop_time, is_new_node, now),
             runs: Runs::new(stop_time),
             requests: Requests::new(),
             has_news: false,

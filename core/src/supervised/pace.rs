@@ -42,7 +42,7 @@ pub(super) struct Pace {
     /// How long it took from the latest such poll to the next one.
     hurried_turn: Duration,
     stop_time: Duration,
-    /// No save has begun since the start.
+    /// The node has never saved a state.
     awaits_first_save: bool,
     is_saving: bool,
     backoff: Duration,
@@ -52,7 +52,7 @@ pub(super) struct Pace {
 }
 
 impl Pace {
-    pub(super) fn new(timing: &Timing, stop_time: Duration, now: Instant) -> Self {
+    pub(super) fn new(timing: &Timing, stop_time: Duration, is_new_node: bool, now: Instant) -> Self {
         let lease = timing.discount_drift(timing.election_timeout_min) - stop_time;
         // A turn may sleep for a heartbeat interval, and wake a little late.
         let sleep_micros = timing.heartbeat_interval.as_micros() / 4 * 5;
@@ -69,7 +69,7 @@ impl Pace {
             is_hurried: false,
             hurried_turn: Duration::ZERO,
             stop_time,
-            awaits_first_save: true,
+            awaits_first_save: is_new_node,
             is_saving: false,
             backoff: Duration::ZERO,
             retry_at: Instant::MIN,

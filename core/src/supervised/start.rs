@@ -78,6 +78,7 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
         now: Instant,
     ) -> Self {
         let timing = config.settings.timing;
+        let is_new_node = state.boot == Boot(0);
         Self {
             supervisor: Supervisor::from_settings(&config.settings),
             node: Node::new(config, state, now),
@@ -86,7 +87,7 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
             has_save_failed: false,
             is_sending: false,
             has_own_loop: stop_time.is_some(),
-            own_loop: OwnLoop::new(&timing, stop_time.unwrap_or_default(), now),
+            own_loop: OwnLoop::new(&timing, stop_time.unwrap_or_default(), is_new_node, now),
         }
     }
 }

@@ -165,7 +165,7 @@ impl<const P: usize> Redundancy<P> {
 
         for (index, member) in self.members.iter_mut().enumerate() {
             if let Some(answer) = node.election.latest_answer(index) {
-                member.check_answer(period.as_ref(), self.tick.interval, &node.election.settings().timing, &answer);
+                member.check_answer(period.as_ref(), &node.election.settings().timing, &answer);
             }
         }
     }

@@ -50,7 +50,7 @@ pub(super) struct Shared {
     timer_end: Cell<Instant>,
     /// Whether the work has asked again only after `timer_end`, and the runner has not taken that yet.
     has_timer_run_out: Cell<bool>,
-    /// The time of that call.
+    /// When the running work has last called `Lease::remaining`.
     timer_loaded_at: Cell<Instant>,
     /// The longest time between two calls that the runner has not taken yet.
     reload_interval: Cell<Option<Duration>>,

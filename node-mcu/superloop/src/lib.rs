@@ -22,8 +22,8 @@ pub use self::{
 /// Room for five members and a spare.
 pub const PEERS_MAX: usize = 5;
 
-/// Room for the set-point and for further settings, in bytes. It must be the same on all boards.
-pub const VALUE_MAX: usize = 64;
+/// Room for the set-point, in bytes. The tests also write longer values.
+pub const VALUE_MAX: usize = if cfg!(feature = "long-value") { 64 } else { 4 };
 
 /// The node of a board.
 pub type PumpNode = SupervisedNode<PEERS_MAX, VALUE_MAX>;

@@ -10,10 +10,11 @@
 //! sent after every second step, at 0 and 450 ms, and each answer promises 980 ms. A slow witness's answer to the second
 //! one is read at 900 ms. That would keep the lease, but it is 395 ms too late for the timer.
 
-use crate::{Duration, Instant, election::Answer};
+use crate::{Duration, Instant, Timing, election::Answer};
 
-/// The ticks that a member may take to save a document. A busy disk takes seconds, and delays a take-over only by that.
-const LAG_TICKS_MAX: u32 = 2;
+/// The time that a busy disk may take to save a document. The cover of an earlier answer bridges a usual save, but a
+/// server's timeouts are often much shorter than this.
+const SLOW_SAVE: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Cover {
@@ -48,8 +49,8 @@ impl Cover {
         period.end - covered_until.max(period.start)
     }
 
-    pub(super) fn extend(&mut self, answer: &Answer, tick: Duration) {
-        if answer.lag < tick * LAG_TICKS_MAX {
+    pub(super) fn extend(&mut self, answer: &Answer, timing: &Timing) {
+        if answer.lag <= SLOW_SAVE - timing.election_timeout_max {
             self.until = answer.promised_until;
         }
     }

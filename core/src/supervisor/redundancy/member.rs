@@ -128,14 +128,14 @@ impl Checked {
     }
 
     /// Counts the part of a period that the member has not covered, and then takes its latest answer.
-    pub(super) fn check_answer(&mut self, period: Option<&Period>, tick: Duration, timing: &Timing, answer: &Answer) {
+    pub(super) fn check_answer(&mut self, period: Option<&Period>, timing: &Timing, answer: &Answer) {
         let health = &mut self.health;
         if let Some(period) = period
             && period.end - answer.heartbeat_sent < timing.election_timeout_max * OUTAGE_TIMEOUTS_MAX
         {
             health.in_heartbeats.note_absence(health.cover.gap(period));
         }
-        health.cover.extend(answer, tick);
+        health.cover.extend(answer, timing);
     }
 
     /// Lets a heartbeat interval pass, and returns whether the member gets a probe in it.

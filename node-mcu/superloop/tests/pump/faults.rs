@@ -28,7 +28,7 @@ crate::in_both_languages!(10:
     a_tick_that_wraps_raises_an_alarm_and_prolongs_no_backoff,
     storage_of_any_speed_lets_the_pump_run_or_raises_an_alarm,
     a_slow_save_is_named_for_ten_minutes,
-    a_slow_first_save_raises_no_alarm,
+    only_the_first_save_of_a_new_board_may_be_slow,
     a_send_that_waits_is_named,
     work_that_blocks_is_named_for_ten_minutes,
     failed_saves_raise_an_alarm_and_are_repeated_rarely,
@@ -289,13 +289,18 @@ fn a_slow_save_is_named_for_ten_minutes<F: Firmware>(seed: u64) {
     assert!(!plant.has_lamp_on());
 }
 
-fn a_slow_first_save_raises_no_alarm<F: Firmware>(seed: u64) {
+fn only_the_first_save_of_a_new_board_may_be_slow<F: Firmware>(seed: u64) {
     let mut plant = Plant::<F>::switched_off(seed);
     (1..=3).for_each(|id| plant.hardware(id).time_per_page = Duration::from_millis(1300));
     plant.start_all(Timing::ETHERNET);
     plant.wait(60);
     assert_eq!(plant.hardware(1).erasures, 1);
     assert!(plant.has_pumped(1, 5) && !plant.has_lamp_on());
+
+    plant.hardware(3).time_per_byte = Duration::from_millis(20);
+    plant.restart(3);
+    plant.wait(10);
+    assert!(plant.has_alarm(3, Alarm::LoopStalled(Stall::Save)));
 }
 
 fn a_send_that_waits_is_named<F: Firmware>(seed: u64) {

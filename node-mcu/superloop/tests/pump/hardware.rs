@@ -51,6 +51,8 @@ pub(crate) struct Hardware {
     pub(crate) is_sensor_broken: bool,
     pub(crate) time_per_test: Duration,
     pub(crate) time_per_step: Duration,
+    /// The loop sleeps for this time after each turn, whatever the node says and whatever arrives.
+    pub(crate) fixed_sleep: Option<Duration>,
     pub(crate) keypad: Option<u16>,
     pub(crate) set_point: u16,
     pub(crate) is_lamp_on: bool,
@@ -83,6 +85,13 @@ impl Hardware {
 
     pub(crate) fn block_for(&mut self, time: Duration) {
         self.busy_until = self.time() + time;
+    }
+
+    /// Returns when the next turn begins, unless a frame arrives before.
+    pub(crate) fn sleep(&mut self, wait: Duration) -> Instant {
+        let Some(time) = self.fixed_sleep else { return self.time() + wait };
+        self.block_for(time);
+        self.time()
     }
 
     pub(crate) fn has_power(&self) -> bool {

@@ -1,6 +1,6 @@
 //! The documentation shows the loops that these tests run, and its steps and figures hold.
 
-use symphony_raft::{Duration, Member};
+use symphony_raft::{Alarm, Duration, Member};
 use symphony_superloop::Board;
 
 use crate::{
@@ -52,8 +52,8 @@ fn lifetimes() {
 /// Finds the longest turn that does no harm in any seed, in steps of 10 ms.
 #[test]
 fn longest_turn() {
-    let is_harmless = |millis: &u64| (0..48).all(|seed| survives_turns(seed, millis * 1000));
-    let longest = (100..).step_by(10).take_while(is_harmless).last().unwrap();
+    let is_harmless = |millis: &u64| (0..72).all(|seed| survives_turns(seed, millis * 1000));
+    let longest = (90..).step_by(10).take_while(is_harmless).last().unwrap();
     println!("turns of up to {longest} ms stop no output, and raise no alarm");
 
     let checklist = include_str!("../../../../docs/own-firmware.md");
@@ -66,17 +66,21 @@ fn longest_turn() {
 fn survives_turns(seed: u64, micros: u64) -> bool {
     let mut plant = Plant::<InRust>::pumping(seed);
 
-    // The turns are equal, differ a little, or differ much. The controllers spend them in the step or in the self-test.
+    // The turns are equal, differ a little, or differ much. A board spends them in its step, its self-test, or asleep.
     let shortest = micros * [100, 95, 80, 50][seed as usize % 4] / 100;
-    let is_in_step = seed % 8 < 4;
+    let activity = seed / 4 % 3;
+    let tenths_per_value = [10, 400][seed as usize / 12 % 2];
     let run = |plant: &mut Plant<InRust>, seconds: u64| {
-        for tenth in 0..seconds * 10 {
+        for tenth in 1..=seconds * 10 {
             for id in 1..=3 {
                 let time = Duration::from_micros(plant.dice.within(shortest..=micros));
-                let hardware = &mut *plant.hardware(id);
-                *(if is_in_step && id != 3 { &mut hardware.time_per_step } else { &mut hardware.time_per_test }) = time;
+                match activity {
+                    0 if id != 3 => plant.hardware(id).time_per_step = time,
+                    0 | 1 => plant.hardware(id).time_per_test = time,
+                    _ => plant.hardware(id).fixed_sleep = Some(time),
+                }
             }
-            if tenth % 400 == 399 {
+            if tenth % tenths_per_value == 0 {
                 enter_set_point(plant);
             }
             plant.pass(Duration::from_millis(100));
@@ -84,10 +88,12 @@ fn survives_turns(seed: u64, micros: u64) -> bool {
     };
 
     run(&mut plant, 600);
-    if !plant.has_pumped(1, 600) || plant.has_lamp_on() {
+    let mut alarms = (1..=3).flat_map(|id| plant.firmware(id).view().alarms);
+    if !plant.has_pumped(1, 600) || alarms.any(|alarm| !matches!(alarm, Alarm::FlashWears { .. })) {
         return false;
     }
-    let dead = seed as u16 % 3 + 1;
+
+    let dead = seed as u16 / 24 + 1;
     plant.running.remove(&dead);
     run(&mut plant, 330);
     plant.has_pumped(if dead == 1 { 2 } else { 1 }, 300)

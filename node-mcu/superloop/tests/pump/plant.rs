@@ -115,7 +115,7 @@ impl<F: Firmware> Plant<F> {
 
         let wait = unit.firmware.borrow_mut().serve();
         assert!(wait >= Duration::from_millis(1), "lwIP would sleep for ever");
-        unit.wake_at = self.boards[&id].0.borrow().time() + wait;
+        unit.wake_at = self.boards[&id].0.borrow_mut().sleep(wait);
 
         self.deliver_from(id);
         if !self.hardware(id).has_power() {

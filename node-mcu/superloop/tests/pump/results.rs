@@ -17,6 +17,7 @@ crate::in_both_languages!(2:
     a_lossy_witness_is_named_for_ten_minutes,
     a_lossy_link_between_the_followers_is_named,
     a_member_that_misses_the_value_is_named,
+    a_member_that_misses_every_other_value_is_named,
     frequent_values_and_a_member_that_catches_up_name_nobody,
     a_member_that_answers_too_late_for_the_timer_is_named,
     a_little_loss_beside_short_steps_raises_no_alarm,
@@ -91,6 +92,17 @@ fn a_member_that_misses_the_value_is_named<F: Firmware>(seed: u64) {
         plant.wait(610);
         assert_eq!(plant.firmware(1).view().alarms, []);
     }
+}
+
+fn a_member_that_misses_every_other_value_is_named<F: Firmware>(seed: u64) {
+    let mut plant = Plant::<F>::pumping(seed);
+    plant.replace_control(1, pump_with_any_value);
+    plant.qualities.insert((1, 2), Quality { loses_long: true, ..Quality::default() });
+    for size in [64, 2].repeat(100) {
+        plant.firmware(1).write_value(&vec![1; size]);
+        plant.pass(Duration::from_millis(1100));
+    }
+    assert!(plant.has_alarm(1, Alarm::MemberUnreliable { node: NodeId(2) }));
 }
 
 fn frequent_values_and_a_member_that_catches_up_name_nobody<F: Firmware>(seed: u64) {
