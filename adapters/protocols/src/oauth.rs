@@ -31,6 +31,8 @@ const EXPIRY_MARGIN: Duration = Duration::from_secs(60);
 const LIFETIME_DEFAULT: Duration = Duration::from_secs(600);
 /// Longest lifetime that is believed.
 const LIFETIME_MAX: Duration = Duration::from_secs(24 * 3600);
+/// JSON pointers to the reason for a refusal: those of RFC 6749, those of gateways, and a body of plain text.
+const REASONS: [&str; 5] = ["/error", "/error_description", "/error/message", "/message", ""];
 /// The code in Microsoft's `error_description` for a client secret that has expired.
 const MICROSOFT_EXPIRED_SECRET: &str = "AADSTS7000222";
 
@@ -122,7 +124,7 @@ impl TokenClient {
         }
     }
 
-    /// Returns the status and the JSON of the response; null for an error that has no JSON.
+    /// Returns the status and the JSON of the response. Another body is returned as a JSON string.
     async fn post(&self, url: Url) -> Result<(StatusCode, Value), ClientError> {
         let ClientCredentials { client_id, client_secret, scope, .. } = &self.credentials;
         let form = form_urlencoded::Serializer::new(String::new())
@@ -138,14 +140,15 @@ impl TokenClient {
 
         let response = client::send(request.body(form)).await?;
         let status = response.status();
-        let body = client::read_up_to(response, RESPONSE_SIZE_MAX).await;
-        Ok((status, if status.is_success() { body? } else { body.unwrap_or_default() }))
+        let body = client::read_body(response, RESPONSE_SIZE_MAX).await?;
+        Ok((status, serde_json::from_slice(&body).unwrap_or_else(|_| String::from_utf8_lossy(&body).trim().into())))
     }
 
     /// Returns the error for a response without a token (RFC 6749, section 5.2).
     fn refusal(&self, host: &str, status: StatusCode, body: &Value) -> TokenError {
         let text = |name| body.get(name).and_then(Value::as_str);
-        let words = [text("error"), text("error_description")].into_iter().flatten().collect::<Vec<_>>().join(": ");
+        let words = REASONS.iter().filter_map(|place| body.pointer(place)?.as_str());
+        let words = words.filter(|words| !words.starts_with(['<', '{'])).collect::<Vec<_>>().join(": ");
         let is_secret_expired = words.contains(MICROSOFT_EXPIRED_SECRET)
             || (text("error") == Some("invalid_client") && words.to_lowercase().contains("expired"));
 
@@ -157,7 +160,10 @@ impl TokenClient {
 
         let reason = match status {
             _ if status.is_redirection() => format!("{host} answers {status}, and redirects are not followed"),
-            _ if !words.is_empty() => format!("{host} answers {status} ({words})"),
+            // The plain text of a successful response may be a token.
+            _ if !words.is_empty() && !(status.is_success() && body.is_string()) => {
+                format!("{host} answers {status} ({words})")
+            }
             _ => format!("{host} answers {status}, without a bearer token"),
         };
         TokenError { reason, is_secret_expired }

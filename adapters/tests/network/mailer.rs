@@ -113,6 +113,7 @@ async fn settings_that_do_not_fit_the_server_are_named() {
         ("smtp://me:a@HOST?tls=none", "250 AUTH PLAIN\r\n535 5.7.139 no", "[mail.oauth]"),
         ("smtp://me:a@HOST?tls=none", "250 AUTH PLAIN\r\n535 5.7.3 Authentication unsuccessful", "[mail.oauth]"),
         ("smtp://me:a@HOST?tls=none", "250 AUTH PLAIN\r\n235 fine\r\n550 5.7.30 no", "[mail.oauth]"),
+        ("smtp://me:a@HOST?tls=none", "250 AUTH PLAIN\r\n535 5.7.139 wrong credentials", "check the password"),
     ] {
         let (address, _conversation) = serve_once(async move |mut stream: TcpStream| {
             stream.write_all(format!("220 ready\r\n250-hello\r\n{replies}\r\n221 bye\r\n").as_bytes()).await?;

@@ -121,7 +121,10 @@ async fn a_response_without_a_usable_token_is_an_error_without_the_secret() {
         (response("307 Temporary Redirect\r\nLocation: /elsewhere", ""), "redirects are not followed"),
         (response("401 Unauthorized", echo), "invalid_client: [secret] [secret] is wrong"),
         (response("502 Bad Gateway", format!("<html>{SECRET}")), "502"),
-        (response("200 OK", format!("<html>{SECRET}")), "invalid response"),
+        (response("403 Forbidden", json!({"error": {"message": "app blocked"}})), "app blocked"),
+        (response("429 Too Many Requests", "slow down"), "slow down"),
+        (response("200 OK", format!("<html>{SECRET}")), "without a bearer token"),
+        (response("200 OK", "access_token=hush"), "without a bearer token"),
         (response("200 OK", json!({"access_token": "x".repeat(1 << 17)})), "more than"),
         (response("200 OK", json!({"access_token": "hush\r\nQUIT"})), "without a bearer token"),
         (response("200 OK", json!({"access_token": "hush", "token_type": "mac"})), "without a bearer token"),
@@ -183,8 +186,9 @@ async fn only_a_refused_token_is_replaced_and_no_error_repeats_it() {
     for (replies, tokens_sent, fault) in [
         (&[OFFER, "334 ", "535 5.7.3 not LINE"][..], 2, Some(OauthFault::RefusedToken)),
         (&[OFFER, "334", "334 e30=", "535 not secondsecond"], 2, Some(OauthFault::RefusedToken)),
-        (&[OFFER, "334 ", "454 later for LINE"], 1, None),
-        (&[OFFER, "334 ", "235 fine", "530 firstfirst is withdrawn"], 1, None),
+        (&[OFFER, "334 ", "454 later for LINE"], 2, Some(OauthFault::RefusedToken)),
+        (&[OFFER, "334 ", "235 fine", "530 firstfirst is withdrawn"], 1, Some(OauthFault::RefusedToken)),
+        (&[OFFER, "334 ", "235 fine", "550 no such sender"], 1, None),
         (&[OFFER, "504 not here"], 0, None),
         (&["250-hello\r\n250 AUTH PLAIN", "334 ", "235 fine"], 0, None),
     ] {

@@ -137,6 +137,11 @@ fn each_key_of_oauth_can_come_from_another_source() {
 }
 
 #[test]
+fn an_empty_key_of_oauth_creates_no_login() {
+    assert_eq!(set("mail.oauth.scope", "").load().unwrap().config.mail.oauth, None);
+}
+
+#[test]
 fn a_wrong_login_by_oauth_is_refused_without_its_secret() {
     for (right, wrong, key) in [
         ("https:", "http:", "mail.oauth.token_url"),

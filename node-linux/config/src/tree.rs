@@ -137,7 +137,11 @@ pub(crate) fn merge(weaker: &mut Table, stronger: Table) {
             if matches!(entry.node.value, Value::Unset) {
                 below.remove(&key);
             } else if is_subsection(&section, &key) {
-                merge(below, Table::from([(key, entry)]));
+                merge(below, Table::from([(key.clone(), entry)]));
+                // An empty variable only restores a default, and must not create the subsection.
+                if below.get(&key).is_some_and(|it| matches!(&it.node.value, Value::Table(keys) if keys.is_empty())) {
+                    below.remove(&key);
+                }
             } else {
                 below.insert(key, entry);
             }

@@ -42,7 +42,7 @@ impl MailAccount {
 
     fn tokens(&self, tls: &Tls) -> Option<Arc<dyn TokenSource>> {
         let MailOauth { token_url, client_id, client_secret, scope } = self.oauth.clone()?;
-        let scope = scope.unwrap_or_else(|| SCOPE_DEFAULT.to_owned());
+        let scope = scope.filter(|scope| !scope.trim().is_empty()).unwrap_or_else(|| SCOPE_DEFAULT.to_owned());
         let credentials = ClientCredentials { token_url, client_id, client_secret, scope };
         Some(Arc::new(OauthTokens(TokenClient::new(credentials, tls.clone()))))
     }

@@ -155,7 +155,7 @@ fn read_problem(status: StatusCode, response: Response) -> BoxFuture<'static, Pr
     })
 }
 
-fn read_body(mut response: Response, size_max: usize) -> BoxFuture<'static, Result<Vec<u8>, ClientError>> {
+pub(crate) fn read_body(mut response: Response, size_max: usize) -> BoxFuture<'static, Result<Vec<u8>, ClientError>> {
     Box::pin(async move {
         let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(|error| unavailable(&error))? {

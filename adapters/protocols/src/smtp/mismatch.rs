@@ -16,8 +16,8 @@ pub(super) const NEEDS_STARTTLS: &str =
 pub(super) const ONLY_OAUTH: &str = "the server takes no passwords, only OAuth; enter tenant, client ID and client \
                                      secret under Settings, or set [mail.oauth]";
 
-const MICROSOFT_PASSWORD: &str = "Microsoft 365 takes no passwords by default, so log in with OAuth: enter tenant, client \
-                                  ID and client secret under Settings, or set [mail.oauth]";
+const MICROSOFT_PASSWORD: &str = "check the password; Microsoft 365 takes no passwords by default, so there enter tenant, \
+                                  client ID and client secret under Settings, or set [mail.oauth]";
 
 pub(super) const NO_OAUTH: &str = "the server takes no tokens on this port, as it does not offer XOAUTH2; log in with a \
                                    password, or use another port or server";
@@ -36,7 +36,8 @@ pub(super) fn explained(error: MailError, is_encrypted: bool) -> MailError {
     let has_any = |parts: &[&str]| parts.iter().any(|part| words.contains(part));
     // Microsoft offers LOGIN, and then refuses every password.
     let has_microsofts_code = words.split_whitespace().any(|word| matches!(word, "5.7.30" | "5.7.139"));
-    let cause = if has_microsofts_code || has_any(&MICROSOFT_WORDS) {
+    // Other servers use 5.7.30 for a mail that requires TLS (RFC 8689).
+    let cause = if has_microsofts_code && !has_any(&["requiretls"]) || has_any(&MICROSOFT_WORDS) {
         MICROSOFT_PASSWORD
     } else if !is_encrypted && has_any(&["starttls", "encryption required"]) {
         NEEDS_STARTTLS

@@ -39,7 +39,7 @@ impl OauthFault {
     pub fn remedy(self) -> &'static str {
         match self {
             Self::NoToken => {
-                "Check tenant, client ID and client secret under Settings or in `[mail.oauth]`, and that the manager can \
+                "Check tenant, client ID, client secret and scope under Settings or in `[mail.oauth]`, and that the manager can \
                  reach the token's server. The secret is its value, not its ID."
             }
             Self::ExpiredSecret => {

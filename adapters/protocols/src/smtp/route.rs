@@ -39,7 +39,7 @@ pub fn token_user(url: &Url) -> Result<String, &'static str> {
     if url.password().is_some() {
         return Err("it has a password, but [mail.oauth] is set too; remove one of the two");
     } else if url.username().is_empty() {
-        return Err("[mail.oauth] needs the mailbox as the user, as in smtp://alerts%40example.org@smtp.office365.com");
+        return Err("[mail.oauth] needs the mailbox as the URL's user; write the @ of its address as %40");
     } else if url.query_pairs().any(|(key, value)| key == "tls" && value == "none") {
         return Err("the token of [mail.oauth] travels only over TLS; remove tls=none");
     }

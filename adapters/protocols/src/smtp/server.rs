@@ -208,7 +208,15 @@ impl SmtpServer {
                 .then_some(MailParameter::Body(MailBodyParameter::EightBitMime)),
         ];
         let sender = Mail::new(envelope.from().cloned(), parameters.into_iter().flatten().collect());
-        connection.command(sender).await.map_err(|error| self.refusal(Step::Session, &error, sent))?;
+        if let Err(error) = connection.command(sender).await {
+            let refusal = self.refusal(Step::Session, &error, sent);
+            // 530 asks for a login (RFC 4954, section 6).
+            return Err(match (&self.login, error.status().map(u16::from)) {
+                (Some(Login::Token(login)), Some(530)) => login.withdraw(sent, &refusal).await,
+                _ => refusal,
+            });
+        }
+
         let mut receipt = Receipt::default();
         for to in envelope.to() {
             match connection.command(Rcpt::new(to.clone(), Vec::new())).await {

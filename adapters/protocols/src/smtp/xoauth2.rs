@@ -28,9 +28,13 @@ pub(super) struct TokenLogin {
     pub(super) tokens: Arc<dyn TokenSource>,
 }
 
-/// The tokens that a server has been sent, as they are and as they were encoded. Its replies may repeat them.
+/// The tokens that a server has been sent.
 #[derive(Default)]
-pub(super) struct SentTokens(Vec<String>);
+pub(super) struct SentTokens {
+    latest: Option<String>,
+    /// All of them, as they are and as they were encoded. The server's replies may repeat them.
+    texts: Vec<String>,
+}
 
 /// How a server has answered a token.
 pub(super) enum Verdict {
@@ -52,7 +56,8 @@ impl TokenLogin {
         let failure = |error| classify(Step::Session, &error);
         let credentials = Credentials::new(self.user.clone(), token.to_owned());
         let response = STANDARD.encode(Mechanism::Xoauth2.response(&credentials, None).map_err(failure)?);
-        sent.0.extend([token.to_owned(), response.clone()]);
+        sent.latest = Some(token.to_owned());
+        sent.texts.extend([token.to_owned(), response.clone()]);
 
         // Microsoft documents the empty challenge as a bare `334`, which lettre cannot parse.
         if let Err(error) = connection.command("AUTH XOAUTH2\r\n").await
@@ -68,10 +73,19 @@ impl TokenLogin {
 
         match reply {
             Ok(_) => Ok(Verdict::Accepted),
-            Err(error) if error.is_permanent() => {
+            // Servers that cannot check a token answer with 454, so a temporary refusal counts too.
+            Err(error) if error.status().is_some() => {
                 Ok(Verdict::Refused(OauthFault::RefusedToken.error(failure(error).reason())))
             }
             Err(error) => Err(failure(error)),
+        }
+    }
+
+    /// Replaces the latest token, because the server has accepted it and then asks for a login. Returns the mail's error.
+    pub(super) async fn withdraw(&self, sent: &SentTokens, refusal: &MailError) -> MailError {
+        match self.tokens.token(sent.latest.as_deref()).await {
+            Ok(_) => OauthFault::RefusedToken.error(refusal.reason()),
+            Err(error) => error,
         }
     }
 }
@@ -81,7 +95,7 @@ impl SentTokens {
     pub(super) fn hide_in(&self, mut error: MailError) -> MailError {
         let (MailError::Transient(reason) | MailError::Permanent { message: reason, .. } | MailError::Invalid(reason)) =
             &mut error;
-        *reason = echo::hide(reason, &self.0);
+        *reason = echo::hide(reason, &self.texts);
         error
     }
 }
