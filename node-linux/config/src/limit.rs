@@ -53,13 +53,18 @@ impl Measure for u64 {
     const EXAMPLE: &str = "a size such as \"500MB\" or \"2GB\"";
 
     fn parse(text: &str) -> Result<Self, String> {
-        let digits = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
+        let digits = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
         let (number, unit) = text.split_at(digits);
         let unit = unit.trim_start();
-        let size = UNITS.iter().find(|(name, _)| name.eq_ignore_ascii_case(unit)).map(|(_, size)| size);
-        let size = size.ok_or("expected a whole number with a unit: B, kB, MB, GB, TB, KiB, MiB, GiB or TiB")?;
-        let number: u64 = number.parse().map_err(|_| "expected a whole number before the unit".to_owned())?;
-        number.checked_mul(*size).ok_or_else(|| "it is too large".to_owned())
+        let size = UNITS.iter().find(|(name, _)| name.eq_ignore_ascii_case(unit)).map(|(_, size)| *size);
+        let size = size.ok_or("expected a number with a unit: B, kB, MB, GB, TB, KiB, MiB, GiB or TiB")?;
+
+        // `1.5` is 15 / 10. The result is rounded up, because 0 would mean no limit.
+        let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+        let numerator: u64 = format!("{whole}{fraction}").parse().map_err(|_| "expected a number before the unit")?;
+        let denominator = fraction.chars().fold(1, |power: u128, _| power.saturating_mul(10));
+        let bytes = (u128::from(numerator) * u128::from(size)).div_ceil(denominator);
+        bytes.try_into().map_err(|_| "it is too large".to_owned())
     }
 
     fn text(self) -> String {
@@ -70,7 +75,7 @@ impl Measure for u64 {
 
 /// Reads a limit, or none for no limit.
 pub fn deserialize<'de, D: Deserializer<'de>, T: Measure>(deserializer: D) -> Result<Option<T>, D::Error> {
-    deserializer.deserialize_any(LimitVisitor(PhantomData))
+    deserializer.deserialize_any(LimitVisitor { none: "\"forever\"", measure: PhantomData })
 }
 
 /// Writes a limit, or the word for none.
@@ -85,10 +90,12 @@ pub(crate) fn text<T: Measure>(limit: Option<T>) -> String {
 
 /// A size that may be left out, for `#[serde(with)]`. Unlike a limit, it can be 0.
 pub(crate) mod size {
-    use super::{Deserializer, Measure as _, Serializer};
+    use super::{Deserializer, LimitVisitor, Measure as _, PhantomData, Serializer};
 
     pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<u64>, D::Error> {
-        super::deserialize(deserializer).map(|size| Some(size.unwrap_or(0)))
+        deserializer
+            .deserialize_any(LimitVisitor { none: "0", measure: PhantomData })
+            .map(|size| Some(size.unwrap_or(0)))
     }
 
     pub(crate) fn serialize<S: Serializer>(size: &Option<u64>, serializer: S) -> Result<S::Ok, S::Error> {
@@ -100,13 +107,17 @@ pub(crate) mod size {
     }
 }
 
-struct LimitVisitor<T>(PhantomData<T>);
+struct LimitVisitor<T> {
+    /// The spelling of no limit that errors offer. Both `forever` and 0 are accepted.
+    none: &'static str,
+    measure: PhantomData<T>,
+}
 
 impl<T: Measure> Visitor<'_> for LimitVisitor<T> {
     type Value = Option<T>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} or \"forever\"", T::EXAMPLE)
+        write!(f, "{} or {}", T::EXAMPLE, self.none)
     }
 
     fn visit_i64<E: Error>(self, number: i64) -> Result<Option<T>, E> {
@@ -118,7 +129,7 @@ impl<T: Measure> Visitor<'_> for LimitVisitor<T> {
             return Ok(None);
         }
         let limit = T::parse(text.trim())
-            .map_err(|error| E::custom(format!("{text:?} is neither {} nor \"forever\": {error}", T::EXAMPLE)))?;
+            .map_err(|error| E::custom(format!("{text:?} is neither {} nor {}: {error}", T::EXAMPLE, self.none)))?;
         Ok(Some(limit).filter(|limit| *limit != T::default()))
     }
 }
@@ -134,8 +145,15 @@ mod tests {
             assert_eq!(u64::parse(&size.text()), Ok(size), "{text}");
         }
         assert_eq!(u64::parse("20 mb"), Ok(20_000_000));
-        for text in ["", "2", "GB", "2 XB", "-1GB", "1.5GB", "99999999999TB"] {
+        for text in ["", "2", "GB", "2 XB", "-1GB", "1,5GB", ".GB", "1.2.3GB", "99999999999TB"] {
             assert!(u64::parse(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_size_may_have_a_fraction() {
+        for (text, size) in [("1.5MB", 1_500_000), ("0.25 GiB", 1 << 28), ("0.1B", 1), ("0.0GB", 0)] {
+            assert_eq!(u64::parse(text), Ok(size), "{text}");
         }
     }
 
