@@ -80,7 +80,7 @@ pub(super) fn the_routes_are_those_of_the_program() {
     }
     blocks.insert("internal".to_owned(), index(&internal, |route| format!("`{}`", route.name)));
     blocks.insert("types".to_owned(), types.describe_used());
-    generated::check("docs/api-reference.md", blocks);
+    generated::check("docs/api-reference.md", "cargo timed-tests docs/generated", blocks);
 }
 
 /// Returns the routes of all servers, by path and method.

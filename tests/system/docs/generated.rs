@@ -12,8 +12,8 @@ const END: &str = "<!-- end -->";
 /// If this variable is set, the tests rewrite their pages.
 const UPDATE: &str = "UPDATE_PAGES";
 
-/// Fails unless the page has exactly these blocks, with this content.
-pub(super) fn check(name: &str, mut blocks: BTreeMap<String, String>) {
+/// Fails unless the page has exactly these blocks, with this content. `command` runs the calling test.
+pub(super) fn check(name: &str, command: &str, mut blocks: BTreeMap<String, String>) {
     let page = Page::read(name);
     let mut parts = page.text.split(START);
     let mut text = parts.next().unwrap().to_owned();
@@ -31,10 +31,7 @@ pub(super) fn check(name: &str, mut blocks: BTreeMap<String, String>) {
     }
     let difference = page.text.lines().zip(text.lines()).find(|(old, new)| old != new);
     let (old, new) = difference.unwrap_or_default();
-    assert!(
-        page.text == text,
-        "{name} is out of date. Run `{UPDATE}=1 cargo timed-tests docs/generated`.\n   page: {old}\nprogram: {new}"
-    );
+    assert!(page.text == text, "{name} is out of date. Run `{UPDATE}=1 {command}`.\n   page: {old}\nprogram: {new}");
 }
 
 /// Returns a table in Markdown.

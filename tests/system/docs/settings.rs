@@ -7,9 +7,8 @@ mod example;
 
 use std::{collections::BTreeMap, fs, process::Command};
 
-use symphony_tests::symphony::Stand;
-
 use super::generated::{self, one_of, table};
+use crate::PROGRAM;
 use example::Example;
 
 /// A table whose keys are not `SECTION.KEY`, and so have no variable.
@@ -65,11 +64,12 @@ const NESTED: [Nested; 5] = [
 ];
 
 /// How the program's errors begin to describe a type, and the page's name for it.
-const TYPES: [(&str, &str); 12] = [
+const TYPES: [(&str, &str); 13] = [
     ("a duration such as", "duration or `\"forever\"`"),
     ("a duration", "duration"),
     ("a percentage", "percentage"),
     ("a price", "price"),
+    ("a size such as \"500MB\" or \"2GB\" or 0", "size"),
     ("a size", "size or `\"forever\"`"),
     ("a table", "table"),
     ("a whole number", "integer"),
@@ -83,8 +83,8 @@ const TYPES: [(&str, &str); 12] = [
 /// Neither a key nor a choice of any key.
 const UNKNOWN: &str = "zzzzzzzz";
 
-pub(super) fn the_settings_are_those_of_the_program() {
-    let program = Program { stand: Stand::new(), folder: tempfile::tempdir().unwrap() };
+pub(crate) fn the_settings_are_those_of_the_program() {
+    let program = Program { folder: tempfile::tempdir().unwrap() };
     let example = Example::read();
 
     let mut blocks = BTreeMap::new();
@@ -98,7 +98,7 @@ pub(super) fn the_settings_are_those_of_the_program() {
         blocks.insert(nested.name.to_owned(), nested_table(&program, &example, nested));
     }
     blocks.insert("feeds.columns".to_owned(), columns(&program, &example));
-    generated::check("docs/settings.md", blocks);
+    generated::check("docs/settings.md", "cargo test --workspace --test settings", blocks);
 }
 
 fn section(program: &Program, example: &Example, name: &str) -> String {
@@ -184,7 +184,6 @@ fn choices(error: &str) -> Vec<&str> {
 
 /// Asks `symphony config show` about configurations. In a `frame`, `KEYS` stands for the keys of the table in question.
 struct Program {
-    stand: Stand,
     folder: tempfile::TempDir,
 }
 
@@ -220,7 +219,7 @@ impl Program {
     /// Returns the output, or the first line of the error.
     fn run(&self, settings: &str) -> Result<String, String> {
         fs::write(self.folder.path().join("symphony.toml"), settings).unwrap();
-        let mut command = Command::new(self.stand.program());
+        let mut command = Command::new(PROGRAM);
         let output = command.args(["config", "show"]).current_dir(&self.folder).env_clear().output().unwrap();
         if output.status.success() {
             return Ok(String::from_utf8(output.stdout).unwrap());
