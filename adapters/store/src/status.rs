@@ -37,6 +37,11 @@ const RATES: [&str; 4] = [
      ORDER BY settled_at_ms DESC LIMIT $2) AS latest",
 ];
 
+/// Counts like the first of [`RATES`]. Only a message from the queue has a time of delivery.
+const QUEUE_RATE: &str = "SELECT COUNT(*) AS total, COUNT(delivered_at_ms) AS matching, MIN(stored_at_ms) AS oldest_ms
+    FROM (SELECT stored_at_ms, delivered_at_ms FROM inbox WHERE stored_at_ms > $1 AND stored_at_ms <= $3
+    ORDER BY stored_at_ms DESC LIMIT $2) AS latest";
+
 const DEAD: &str = "SELECT
     (SELECT COUNT(*) FROM (SELECT 1 FROM dead_letters LIMIT $1) AS first) AS letters,
     (SELECT COUNT(*) FROM (SELECT 1 FROM dead_files LIMIT $1) AS first) AS files,
@@ -71,6 +76,8 @@ struct EstimatesRow {
 #[derive(Default, Deserialize)]
 struct RateRow {
     total: u64,
+    /// How many of these rows count, if not all do.
+    matching: Option<u64>,
     oldest_ms: Option<i64>,
 }
 
@@ -91,13 +98,22 @@ impl Store {
         let now_ms = self.now_ms().await?;
         let mut rates = [0; 4];
         for (select, rate) in RATES.into_iter().zip(&mut rates) {
-            let row = self.read(select, &[&(now_ms - MINUTE_MS), &COUNTED_MAX, &now_ms]).await?.first()?;
-            let RateRow { total, oldest_ms } = row.unwrap_or_default();
-            let span_ms = oldest_ms.filter(|_| total >= COUNTED_MAX).map_or(MINUTE_MS, |oldest_ms| now_ms - oldest_ms);
-            *rate = total * MINUTE_MS.unsigned_abs() / span_ms.max(1).unsigned_abs();
+            *rate = self.rate(select, now_ms).await?;
         }
         let [messages, items, files, mails] = rates;
         Ok(Rates { messages, items, files, mails })
+    }
+
+    /// Returns how many of the messages in [`Self::rates`] a manager has taken from the queue.
+    pub async fn queue_rate(&self) -> Result<u64, DatabaseError> {
+        self.rate(QUEUE_RATE, self.now_ms().await?).await
+    }
+
+    async fn rate(&self, select: &'static str, now_ms: i64) -> Result<u64, DatabaseError> {
+        let row = self.read(select, &[&(now_ms - MINUTE_MS), &COUNTED_MAX, &now_ms]).await?.first()?;
+        let RateRow { total, matching, oldest_ms } = row.unwrap_or_default();
+        let span_ms = oldest_ms.filter(|_| total >= COUNTED_MAX).map_or(MINUTE_MS, |oldest_ms| now_ms - oldest_ms);
+        Ok(matching.unwrap_or(total) * MINUTE_MS.unsigned_abs() / span_ms.max(1).unsigned_abs())
     }
 
     /// Returns the numbers of dead letters, files and mails, each up to 10,000.

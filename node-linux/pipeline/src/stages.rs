@@ -48,6 +48,7 @@ pub fn database_cause(error: &DatabaseError) -> String {
 /// The figures that are in the database. They include the work of all managers and leaders.
 pub struct StoredFigures {
     rates: Rates,
+    queue_rate: u64,
     counts: Counts,
     dead_files: u64,
 }
@@ -55,15 +56,16 @@ pub struct StoredFigures {
 impl StoredFigures {
     /// Reads the figures. The error is the reason in words.
     pub async fn read(source: &Store) -> Result<Self, String> {
-        let figures = async { tokio::try_join!(source.rates(), source.counts(), source.dead_files(1)) };
-        let (rates, counts, (_, dead_files)) = within(SOURCE_TIMEOUT, Box::pin(figures)).await?;
-        Ok(Self { rates, counts, dead_files })
+        let figures =
+            async { tokio::try_join!(source.rates(), source.queue_rate(), source.counts(), source.dead_files(1)) };
+        let (rates, queue_rate, counts, (_, dead_files)) = within(SOURCE_TIMEOUT, Box::pin(figures)).await?;
+        Ok(Self { rates, queue_rate, counts, dead_files })
     }
 
     /// Returns a stage with its figures. If they could not be read, the database has failed.
     #[must_use]
     pub fn add_to(figures: &Result<Self, String>, stage: Stage) -> Stage {
-        let Self { rates, counts, dead_files } = match figures {
+        let Self { rates, queue_rate, counts, dead_files } = match figures {
             Ok(figures) => figures,
             Err(reason) if stage.name == StageName::Database && stage.state == StageState::Working => {
                 return stage.failed(reason, DATABASE_ADVICE);
@@ -73,9 +75,8 @@ impl StoredFigures {
         match stage.name {
             StageName::Site | StageName::Scraper => stage,
             // A message leaves the queue and the manager when the leader has stored it.
-            StageName::Queue | StageName::Manager | StageName::Leader => {
-                Stage { per_minute: Some(rates.messages), ..stage }
-            }
+            StageName::Queue | StageName::Manager => Stage { per_minute: Some(*queue_rate), ..stage },
+            StageName::Leader => Stage { per_minute: Some(rates.messages), ..stage },
             StageName::Database => Stage { per_minute: Some(rates.items), ..stage },
             StageName::Files => Stage { per_minute: Some(rates.files), dead: Some(*dead_files), ..stage },
             StageName::Mails => Stage {

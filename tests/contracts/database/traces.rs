@@ -15,6 +15,7 @@ promises! {
         a_message_of_which_nothing_is_known_is_traced_all_the_same,
         only_the_latest_messages_are_shown,
         every_message_keeps_its_price_and_counts_towards_the_rate,
+        only_a_delivered_message_counts_towards_the_rate_of_the_queue,
         an_item_that_was_never_stored_has_no_trace,
     ],
 }
@@ -79,6 +80,16 @@ async fn every_message_keeps_its_price_and_counts_towards_the_rate(url: String) 
     let trace = database.trace(&item(1).id).await.unwrap().unwrap();
     let amounts: Vec<_> = trace.messages.into_iter().filter_map(|message| Some(message.price?.amount)).collect();
     assert_eq!(amounts, ["12.30"]);
+}
+
+async fn only_a_delivered_message_counts_towards_the_rate_of_the_queue(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let from_queue = Incoming { delivered_at_ms: Some(1), ..Incoming::new("m1", item(1)) };
+    let by_http = Incoming::new("m2", item(2));
+    database.store_items(&token, &[from_queue, by_http]).await.unwrap();
+
+    let store = symphony_store::Store::open(&url, None).await.unwrap();
+    assert_eq!(store.queue_rate().await.unwrap(), 1);
 }
 
 async fn only_the_latest_messages_are_shown(url: String) {

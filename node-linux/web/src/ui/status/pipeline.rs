@@ -6,6 +6,9 @@ use symphony_model::pipeline::{PipelineReport, Stage, StageName, StageState};
 use super::problem_list;
 use crate::{problems::ProblemEntry, ui::widgets::value};
 
+const RATES_NOTE: &str = "Rates count the last minute. Only new and changed items pass the scraper. Records by HTTP \
+                          join at the leader, and rows of price lists at the database.";
+
 /// Returns the part of the page that changes.
 pub(crate) fn content(report: &PipelineReport, other_faults: &[ProblemEntry]) -> Markup {
     let (beside, flow): (Vec<_>, Vec<_>) =
@@ -39,7 +42,7 @@ fn summary(report: &PipelineReport) -> Markup {
         section.summary.(badge_style(state).0) {
             div {
                 h2 aria-live="polite" { (title) }
-                @if state == StageState::Working { p.muted { "Rates count the last minute. Only new and changed items pass the scraper." } }
+                @if state == StageState::Working { p.muted { (RATES_NOTE) } }
                 @for stage in concerned {
                     @if let Some(diagnosis) = &stage.diagnosis {
                         div.diagnosis id={ "why-" (stage.name.as_str()) } {
