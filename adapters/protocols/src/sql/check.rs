@@ -9,6 +9,9 @@ use std::time::Duration;
 use super::obstacle::Obstacle;
 use crate::finding::{Finding, sentence};
 
+const UNREACHABLE_REMEDY: &str = "check that the database runs and can be reached. With Docker Compose, read \
+                                  `docker compose logs postgres`. With a server of your own, check database.url";
+
 /// Longest trial of a database, after the connection.
 const TRIAL_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -37,7 +40,7 @@ pub fn warning(obstacle: Obstacle) -> Finding {
 fn remedy(obstacle: &Obstacle) -> String {
     sentence(match &obstacle.remedy {
         Some(remedy) => remedy,
-        None if obstacle.is_temporary => "check database.url, and that the database runs and can be reached",
+        None if obstacle.is_temporary => UNREACHABLE_REMEDY,
         None => "correct database.url, or what it names",
     })
 }

@@ -16,6 +16,13 @@ const IOERR: u32 = 10;
 /// SQLite's result code for a full disk.
 const FULL: u32 = 13;
 
+const LOGIN_REMEDY: &str = "with Docker Compose, set the database's password again, as \"Change keys and passwords\" in \
+                            docs/compose.md shows; with a server of your own, check the user and the password in \
+                            database.url, and the server's pg_hba.conf";
+const NO_DATABASE_REMEDY: &str = "with Docker Compose, `docker compose up --force-recreate --wait postgres` creates an empty \
+                                  database; with a server of your own, create the database, or correct its name in \
+                                  database.url";
+
 /// An error of the database.
 #[derive(Debug, Error)]
 #[non_exhaustive]
@@ -87,10 +94,8 @@ impl From<MigrateError> for Obstacle {
 /// Converts an error of opening the database, which may have an invalid URL.
 fn on_open(error: &sqlx::Error) -> Obstacle {
     let remedy = match sqlstate(error) {
-        Some("28000" | "28P01") => {
-            Some("check the user and the password in database.url, and the server's pg_hba.conf")
-        }
-        Some("3D000") => Some("create the database, or correct its name in database.url"),
+        Some("28000" | "28P01") => Some(LOGIN_REMEDY),
+        Some("3D000") => Some(NO_DATABASE_REMEDY),
         Some("42501") => Some("grant this account that right"),
         None if is_damage(error) => {
             Some("check database.url; if it is right, restore a backup with `symphony restore --replace FILE`")

@@ -170,7 +170,8 @@ impl Roster {
             let labels: Vec<_> = lost.map(|replica| replica.label.as_str()).collect();
             let cause = format!("only {alive} of {} {noun}s report; missing: {}", expected.len(), labels.join(", "));
             let remedy = format!(
-                "Start the missing {noun}, or another one in its place. To go on with fewer, forget it under Problems. A \
+                "Start the missing {noun}, or another one in its place. With Docker Compose, `docker compose ps --all` \
+                 shows the service of each container. To go on with fewer, forget it under Problems. A \
                  {noun} that you stop on purpose is not reported."
             );
             seen.faults.push(Fault::new(id, subject, title, &cause, &remedy, now_ms));

@@ -7,12 +7,14 @@ use super::topology::{ACCESS_REFUSED, INTERNAL_ERROR, NOT_ALLOWED, code, explain
 use crate::finding::Flaw;
 
 /// After a full disk, RabbitMQ can refuse the right password until it is restarted.
-const LOGIN_REMEDY: &str = "Correct user and password in `broker.url`. The user guest works only on localhost. If this \
-                            login has worked before, RabbitMQ may have had a full disk: free space, copy its volume, \
-                            and restart it, as \"A broken RabbitMQ\" in docs/troubleshooting.md shows.";
+const LOGIN_REMEDY: &str = "If this login has worked before, RabbitMQ may have had a full disk: free space, copy its \
+                            volume, and restart it, as \"A broken RabbitMQ\" in docs/troubleshooting.md shows. With \
+                            Docker Compose, a restart also loads the accounts again. With a server of your own, correct \
+                            user and password in `broker.url`. The user guest works only on localhost.";
 
-const VHOST_REMEDY: &str = "Correct the virtual host in `broker.url`, or give the account permissions in it. If the \
-                            cause names a limit of connections, raise that limit.";
+const VHOST_REMEDY: &str = "With Docker Compose, `docker compose restart rabbitmq` loads the virtual host and the \
+                            permissions again. With a server of your own, correct the virtual host in `broker.url`, or \
+                            give the account permissions in it. If the cause names a limit of connections, raise that limit.";
 
 const QUEUE_REMEDY: &str = "In a cluster, start the nodes of RabbitMQ that are missing. Otherwise a full disk may have \
                             damaged the queue: free space, copy RabbitMQ's volume, and restart it. Deleting the queue \
