@@ -401,7 +401,7 @@ def follow(page, name):
     link.wait_for(state="attached")
     if not link.is_visible():
         header.get_by_text("More").click()
-    link.click()
+    header.get_by_role("link", name=name).first.click()
 
 
 def upload(page, label, name, content):

@@ -48,7 +48,8 @@ impl MenuEntry {
 }
 
 /// The entries between the start page and "More".
-const MAIN_ENTRIES: [MenuEntry; 6] = [
+const MAIN_ENTRIES: [MenuEntry; 7] = [
+    MenuEntry::new(Section::Items, "/app/items", "Items"),
     MenuEntry::new(Section::Changes, "/app/changes", "Changes"),
     MenuEntry::new(Section::Compare, "/app/compare", "Compare"),
     MenuEntry::new(Section::Cluster, "/app/cluster", "Cluster"),
@@ -57,8 +58,7 @@ const MAIN_ENTRIES: [MenuEntry; 6] = [
     MenuEntry::new(Section::Settings, "/app/settings", "Settings"),
 ];
 
-const MORE_ENTRIES: [MenuEntry; 7] = [
-    MenuEntry::new(Section::Items, "/app/items", "Items"),
+const MORE_ENTRIES: [MenuEntry; 6] = [
     MenuEntry::new(Section::Sites, "/app/sites", "Sites"),
     MenuEntry::new(Section::Lists, "/app/lists", "Lists"),
     MenuEntry::new(Section::Rules, "/app/rules", "Rules"),
@@ -116,21 +116,26 @@ impl Frame {
 
     /// Returns whether one of the main entries is shown. `serve` has no cluster.
     fn shows(&self, entry: &MenuEntry) -> bool {
-        self.leadership.is_some() || !matches!(entry.section, Section::Cluster | Section::Pipeline)
+        match entry.section {
+            // Without products, Items is the start page.
+            Section::Items => self.has_products,
+            Section::Cluster | Section::Pipeline => self.leadership.is_some(),
+            _ => true,
+        }
     }
 
-    /// Returns whether a main entry makes way on a phone. Five entries fit there, and a cluster has seven.
+    /// Returns whether a main entry makes way on a phone. Five entries fit there, and a cluster has up to eight.
     fn is_under_more_on_phone(&self, entry: &MenuEntry) -> bool {
-        self.leadership.is_some() && matches!(entry.section, Section::Compare | Section::Settings)
+        match entry.section {
+            Section::Items => self.has_products,
+            Section::Compare | Section::Settings => self.leadership.is_some(),
+            _ => false,
+        }
     }
 
     /// Returns whether an entry belongs under "More".
     fn offers(&self, entry: &MenuEntry) -> bool {
-        match entry.section {
-            Section::Items => self.has_products,
-            Section::Pipeline => !self.shows(entry),
-            _ => true,
-        }
+        entry.section != Section::Pipeline || !self.shows(entry)
     }
 }
 
@@ -241,6 +246,20 @@ pub(crate) fn cluster(leadership: &Leadership) -> Markup {
             span.dot.(class) aria-hidden="true" {}
             span { b { "Node " (leadership.me) } " " (text) }
             span.term { "term " (leadership.term) }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_main_menu_has_the_items_once_with_and_without_products() {
+        for has_products in [false, true] {
+            let html = menu(&Frame { has_products, ..Frame::without_menu() }).into_string();
+            let (main, _more) = html.split_once("<details>").unwrap();
+            assert_eq!(main.matches(">Items<").count(), 1, "{html}");
         }
     }
 }
