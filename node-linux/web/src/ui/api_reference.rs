@@ -56,7 +56,7 @@ impl Reference<'_> {
         html! {
             section.part id=(id) {
                 h2 { (text(self.0, "/info/title")) }
-                p.muted { (text(self.0, "/info/description")) " " a href={ "/app/api/" (id) ".json" } { "OpenAPI as JSON" } }
+                p.muted { (prose(text(self.0, "/info/description"))) " " a href={ "/app/api/" (id) ".json" } { "OpenAPI as JSON" } }
                 @for tag in elements(self.0, "tags") { (self.group(text(tag, "/name"))) }
             }
         }
@@ -79,7 +79,7 @@ impl Reference<'_> {
         let tone = if matches!(method, "get" | "options") { "good" } else { "wait" };
         html! {
             details {
-                summary { span.badge.(tone) { (method.to_uppercase()) } code { (path) } span.muted { (text(operation, "/summary")) } }
+                summary { span.badge.(tone) { (method.to_uppercase()) } code { (path) } span.muted { (prose(text(operation, "/summary"))) } }
                 div {
                     @if operation.get("security").is_some() { p { "Needs the API token." } }
                     @if elements(operation, "parameters").next().is_some() {

@@ -24,6 +24,8 @@ use crate::{
     },
 };
 
+const CATCHER_NOTE: &str = "With Docker Compose, a local mailbox catches all mails by default, and delivers none.";
+
 const GENERAL_PATH: &str = "/v1/settings/general";
 
 const GENERAL: [Input; 2] = [
@@ -179,8 +181,10 @@ async fn show(operator: &Operator, sent: Option<SentForm<'_>>) -> Page {
     let uses_configured_server = mail.is_null() && has_configured_server(operator).await;
     let uses = json!({"alerts": true, "problems": true, "instead_of_mail": mail.is_null() && !uses_configured_server});
     let channels_form = channels::form(&known, data(Part::Channels, &uses, &channels::INPUTS));
-    let mail_form =
-        mail::form(&data(Part::Mail, &mail::shown(&mail), &mail::INPUTS), !mail.is_null(), uses_configured_server);
+    let mail_form = html! {
+        @if uses_configured_server && !operator.console.web.is_standalone { p { (CATCHER_NOTE) } }
+        (mail::form(&data(Part::Mail, &mail::shown(&mail), &mail::INPUTS), !mail.is_null(), uses_configured_server))
+    };
     let general = data(Part::General, &general, &GENERAL);
     let general_form = general_form(&general);
     let tokens_form = tokens_form(&data(Part::Tokens, &Value::Null, &TOKEN), &tokens);

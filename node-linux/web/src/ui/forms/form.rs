@@ -176,6 +176,9 @@ pub(crate) fn reason(problem: &Problem, inputs: &[Input]) -> String {
     let key = mistake.key.as_deref().and_then(|key| key.split('[').next());
     if let Some(input) = inputs.iter().find(|input| key == Some(input.key)) {
         mistake.key = Some(input.label.to_owned());
+    } else if key == Some("start") {
+        // The forms that add a product make this key from the address.
+        mistake.key = Some("Address".to_owned());
     }
     format!("{}.", value::capitalized(&mistake.to_string()).trim_end_matches('.'))
 }
@@ -210,6 +213,7 @@ mod tests {
         assert_eq!(reason(Mistake::new("start[1]", "no URL")), "Start pages: no URL.");
         assert_eq!(reason(Mistake::new("every", "too short")), "Every: too short.");
         assert_eq!(reason(Mistake::without_key("start: a word of the reason")), "Start: a word of the reason.");
+        assert_eq!(super::reason(&Mistake::new("start", "private").into(), &[]), "Address: private.");
     }
 
     #[test]

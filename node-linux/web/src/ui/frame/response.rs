@@ -76,7 +76,7 @@ impl Page {
                     frame,
                     StatusCode::SERVICE_UNAVAILABLE,
                     "The database is not available",
-                    "No data is lost. Reload the page in a moment.",
+                    "Reload the page in a moment. If that does not help, the Problems page has the cause.",
                 )
             }
         }

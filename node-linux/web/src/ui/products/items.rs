@@ -158,7 +158,7 @@ fn render(
     html! {
         div.heading {
             h1 { "Items" }
-            p.muted { (value::count(overview.items)) " stored" }
+            p.muted { (value::count(overview.items)) " stored, including any that are gone" }
             a.button href="/app/add" { "Add a product" }
         }
         (search_form(selection, &labels.other_sites(&overview.sites)))
