@@ -50,8 +50,9 @@ Examples:
   symphony site add URL             track one more shop, without a restart
   symphony export -o items.xlsx     save all items as a spreadsheet
   symphony backup prices.backup     save everything in one file
-  symphony help exec                show the details of a command
+  symphony help exec                show the details of a command";
 
+const SOURCES_AND_EXIT_CODES: &str = "\
 Sources of the configuration; the first one that sets a key wins:
   flags       --set node.id=2, or --id 2; an empty value restores the default
   variables   SYMPHONY_NODE__ID=2; empty ones are ignored
@@ -71,7 +72,7 @@ configuration, 130 or 143 after a second signal. `status` also has 3 and 4, and
 /// application that comes with the pipeline is a price tracker.
 #[derive(Debug, Parser)]
 #[command(name = "symphony", subcommand_required = true)]
-#[command(after_long_help = format!("{}\n\n{EXAMPLES}", exec::FIRST_CLUSTER))]
+#[command(after_long_help = format!("{EXAMPLES}\n\n{}\n\n{SOURCES_AND_EXIT_CODES}", exec::FIRST_CLUSTER))]
 #[command(after_help = "More, with examples: symphony --help")]
 pub(crate) struct Cli {
     #[command(flatten)]

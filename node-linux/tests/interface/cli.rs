@@ -468,6 +468,7 @@ fn the_help_begins_with_the_election_and_the_pipeline_and_names_prices_after_the
     let introduction = ["Raft", "pipeline", "RabbitMQ", "Compose", "price", "Usage:"];
     assert!(introduction.map(position).is_sorted(), "{help}");
     assert!(position("Commands to operate a cluster") < position("Commands to track prices"), "{help}");
+    assert!(position("symphony dev") < position("symphony exec"), "{help}");
 }
 
 #[test]

@@ -135,7 +135,7 @@ fn help_example_works() {
     let help = String::from_utf8(Command::new(PROGRAM).arg("--help").output().unwrap().stdout).unwrap();
     let example = help.lines().skip_while(|line| !line.starts_with("Start a cluster of three")).skip(1);
     let mut script = "PATH=$PWD:$PATH\n".to_owned();
-    for line in example.take_while(|line| *line != "Examples:").filter(|line| !line.is_empty()) {
+    for line in example.take_while(|line| !line.starts_with("Sources of")).filter(|line| !line.is_empty()) {
         let wait = |nodes| format!("until [ $(grep -o 'node . works' ../help.out | sort -u | wc -l) -ge {nodes} ]");
         script += &match line.strip_prefix("  ") {
             None => format!("{}; do sleep 0.2; done\n", wait(1)),

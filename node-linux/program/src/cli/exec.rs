@@ -1,6 +1,6 @@
 //! Help texts of `symphony exec`.
 
-/// The example that `symphony --help` and `symphony exec --help` begin with.
+/// An example of `symphony --help` and `symphony exec --help`.
 pub(super) const FIRST_CLUSTER: &str = r#"Start a cluster of three on this machine, with a program on the leader only:
   symphony init --nodes 3 --out demo && cd demo
   job='echo node $SYMPHONY_ID works in term $SYMPHONY_TERM; sleep 1d'
