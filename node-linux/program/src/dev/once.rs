@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use serde::Serialize;
 use symphony_model::records::Counts;
+use symphony_notify::many;
 use symphony_protocols::{driver::Status, unix_time::now_ms};
 use symphony_scraper::Severity;
 use symphony_service::memory;
@@ -134,14 +135,14 @@ fn text(pass: &Pass, json: bool) -> String {
     match serde_json::to_string(pass) {
         Ok(text) if json => text,
         _ => format!(
-            "\none {} pass in {:.1} s: {} items scraped, {} stored, {} files delivered, {} mails; leader {}, term {}, \
+            "\none {} pass in {:.1} s: {} items scraped, {} stored, {} delivered, {}; leader {}, term {}, \
              {} MB at most",
             if pass.complete { "full" } else { "partial" },
             f64::from(u32::try_from(pass.elapsed_ms).unwrap_or(u32::MAX)) / 1000.0,
             pass.items_scraped,
             pass.items_stored,
-            pass.files_delivered,
-            pass.mails,
+            many(pass.files_delivered, "file"),
+            many(pass.mails, "mail"),
             pass.leader,
             pass.term,
             pass.peak_rss_mb,

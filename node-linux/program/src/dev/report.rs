@@ -8,6 +8,7 @@ use std::{
 };
 
 use symphony_model::records::Counts;
+use symphony_notify::many;
 use symphony_protocols::{broker::Broker as _, unix_time::now_ms};
 use symphony_scraper::Severity;
 use symphony_service::ServiceError;
@@ -200,11 +201,16 @@ impl Snapshot {
         }
         let published = self.published - before.published;
         if published > 0 {
-            lines.push(format!("scraper  {published} items published, {} so far", self.published));
+            lines.push(format!("scraper  {} published, {} so far", many(published, "item"), self.published));
         }
         let stored = self.counts.items.saturating_sub(before.counts.items);
         if stored > 0 {
-            lines.push(format!("database {stored} new items, {} in all, {} waiting", self.counts.items, self.waiting));
+            lines.push(format!(
+                "database {}, {} in all, {} waiting",
+                many(stored, "new item"),
+                self.counts.items,
+                self.waiting
+            ));
         }
         if self.runs_finished > before.runs_finished {
             let seen = self.items_seen - before.finished_runs.seen;
@@ -216,19 +222,19 @@ impl Snapshot {
         }
         lines.extend(self.findings.difference(&before.findings).map(|finding| format!("warning  {finding}")));
         if self.uploaded > before.uploaded {
-            lines.push(format!("ftp      {} files uploaded", self.uploaded - before.uploaded));
+            lines.push(format!("ftp      {} uploaded", many(self.uploaded - before.uploaded, "file")));
         }
         if self.counts.files > before.counts.files {
             lines.push(format!(
-                "manager  {} files delivered, {} in all",
-                self.counts.files - before.counts.files,
+                "manager  {} delivered, {} in all",
+                many(self.counts.files - before.counts.files, "file"),
                 self.counts.files
             ));
         }
         let sent = self.mails.iter().filter(|(id, _)| !before.mails.contains_key(id));
         lines.extend(sent.map(|(_, subject)| mail_line(subject)));
         if self.dead > before.dead {
-            lines.push(format!("queue    {} messages set aside as undeliverable", self.dead - before.dead));
+            lines.push(format!("queue    {} set aside as undeliverable", many(self.dead - before.dead, "message")));
         }
         lines
     }
