@@ -67,6 +67,42 @@ async fn the_terminal_shows_the_mail_about_a_fallen_price() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_newcomer_meets_no_dead_end_beside_dev() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut dev = Dev::start(folder.path(), "dev", &["--set=shop.products=24"]).await;
+    // Commands look for the usual folder.
+    std::os::unix::fs::symlink("data", folder.path().join("symphony-data")).unwrap();
+    let run = |arguments: &[&str]| {
+        let mut command = Symphony::start(PROGRAM, folder.path(), "command", arguments, &[]);
+        (command.wait() == Some(0), command.output(), command.log())
+    };
+    let succeed = async |arguments: &[&str]| {
+        until(&arguments.join(" "), async || Some(run(arguments)).filter(|(is_done, ..)| *is_done)).await.1
+    };
+    let manager = dev.base("start");
+    let node = dev.base("web-1");
+
+    assert!(succeed(&["password"]).await.contains(&format!("{manager}/app/password")));
+    assert!(succeed(&["health", "web", "--timeout=30s"]).await.contains(&node));
+    assert!(succeed(&["health", "manager", "--timeout=30s"]).await.contains(&manager));
+    succeed(&["site", "add", &format!("{}/product/a", dev.base("shop")), "--name=own"]).await;
+
+    for (command, url, needed) in [
+        (&["status"][..], &manager, "URL of a node"),
+        (&["history"], &manager, "URL of a node"),
+        (&["member", "ls"], &manager, "URL of a node"),
+        (&["dlq", "ls"], &node, "URL of the manager"),
+    ] {
+        let (is_done, _, error) = run(&[command, &["--url", url]].concat());
+        assert!(!is_done && error.contains(needed), "{command:?}: {error}");
+    }
+
+    let (is_done, output, _) = run(&["dev"]);
+    assert!(!is_done && output.is_empty(), "{output}");
+    dev.process.stop();
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn the_menu_counts_the_dead_letters_of_the_queue() {
     let folder = tempfile::tempdir().unwrap();
     fs::create_dir(folder.path().join("data")).unwrap();

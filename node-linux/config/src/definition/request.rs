@@ -26,8 +26,7 @@ const SITE_NAME_SIZE_MAX: usize = 64;
 const ADDRESS_SIZE_MAX: usize = 2048;
 
 /// How a definition from a request gets to a private address.
-const REMEDY: &str = "to allow that, start `symphony serve` with --private-network, or set api.private_network = true on \
-                      web nodes and managers";
+const REMEDY: &str = "to allow all private addresses, start Symphony with --set api.private_network=true (in a cluster: web nodes and managers)";
 
 /// Returns the settings of a request as the database stores them. The placeholder keeps a secret of the settings `before`.
 /// `config` is that of the leader.
@@ -185,8 +184,8 @@ fn may_reach(url: &Url, config: &Config) -> bool {
 
 fn refusal_of_host(key: &str, url: &Url) -> Mistake {
     let reason = format!(
-        "{} is in a private network; {REMEDY}. To allow only this host, add it to api.private_hosts (with Docker \
-         Compose: SYMPHONY_PRIVATE_HOSTS)",
+        "{} is in a private network. Add this host to api.private_hosts (with Docker Compose: SYMPHONY_PRIVATE_HOSTS in \
+         .env). Or, {REMEDY}",
         url.host_str().unwrap_or_default()
     );
     Mistake::new(key, reason)

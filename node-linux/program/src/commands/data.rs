@@ -17,8 +17,9 @@ use symphony_protocols::{secret::create_private_files, tls::TlsError};
 use symphony_store::{DatabaseError, Store};
 use thiserror::Error;
 
+use super::manager::is_of_manager;
 use crate::{
-    data_folder::{self, DATABASE_FILE, FolderError, PUBLIC_URL_FILE, loss, sqlite_file},
+    data_folder::{self, DATABASE_FILE, FolderError, PUBLIC_URL_FILE, loss, running::Running, sqlite_file},
     options::{DataOptions, setting},
     output,
     serve::{self, database::MOVED_FILE},
@@ -95,6 +96,7 @@ impl DataCommand {
         };
         create_private_files();
         let folder = &self.data().folder;
+        let dev = Running::find_in(folder, &loaded.config).filter(Running::is_dev);
         serve::settings::fill_defaults(&mut loaded, folder);
         let config = &loaded.config;
         let work = async {
@@ -102,7 +104,7 @@ impl DataCommand {
                 Self::Backup { file, replace, .. } => backup::write(config, file, *replace).await,
                 Self::Restore { file, replace, .. } => backup::restore(config, folder, file, *replace).await,
                 Self::Move { .. } => move_to_postgres(config, folder).await,
-                Self::Password(_) => reset_password(config, folder).await,
+                Self::Password(_) => reset_password(config, folder, dev).await,
             }
         };
         let work = async { work.await.map_or_else(output::fail, |text| output::print(&text)) };
@@ -110,9 +112,10 @@ impl DataCommand {
     }
 }
 
-async fn reset_password(config: &Config, folder: &Path) -> Result<String, DataError> {
+async fn reset_password(config: &Config, folder: &Path, dev: Option<Running>) -> Result<String, DataError> {
     check_exists(config.database.url.expose())?;
     let database = Store::open(config.database.url.expose(), Some(&config.tls.client()?)).await?;
+    let lacks_password = matches!(database.password_hash().await, Ok(None));
     let link = access::reset_password(&database).await;
     database.close().await;
     if matches!(link, Err(DatabaseError::Fenced(None))) {
@@ -121,18 +124,22 @@ async fn reset_password(config: &Config, folder: &Path) -> Result<String, DataEr
         ));
     }
     let url = config.web.public_url.clone().or_else(|| fs::read_to_string(folder.join(PUBLIC_URL_FILE)).ok());
-    let url = url.unwrap_or_else(|| config.local_url(pages_address(config)));
-    Ok(format!(
-        "The password is deleted, and its logins have ended. Choose a new one with this link, which works once:\n\n  {}{}\n\n",
-        url.trim_end_matches('/'),
-        link?
-    ))
+    let url = url.or_else(|| dev?.manager).unwrap_or_else(|| config.local_url(pages_address(config)));
+    let state = if lacks_password {
+        "No password is set. Choose one"
+    } else {
+        "The password is deleted, and its logins have ended. Choose a new one"
+    };
+    Ok(format!("{state} with this link, which works once:\n\n  {}{}\n\n", url.trim_end_matches('/'), link?))
 }
 
 /// Returns the address at which users reach the pages on this machine: that of the manager, or else that of the web node.
 fn pages_address(config: &Config) -> SocketAddr {
-    let is_manager = !config.manager.web.is_empty() && config.web.url.is_none();
-    if is_manager || config.manager.route == RouteMode::Proxy { config.manager.listen } else { config.web.listen }
+    if is_of_manager(config) || config.manager.route == RouteMode::Proxy {
+        config.manager.listen
+    } else {
+        config.web.listen
+    }
 }
 
 async fn move_to_postgres(config: &Config, folder: &Path) -> Result<String, DataError> {

@@ -40,7 +40,7 @@ Examples:
   symphony health manager --wait 2m    give its servers time to start
   symphony health pipeline             whether the cluster stores, and why not
 
-`pipeline` asks the managers of web.managers, or else the one on this machine. \
+`pipeline` asks the managers of web.managers, and then the one on this machine. \
 It fails if a scraper, the queue, the manager, the leader or the database does. If no manager answers, it tries the servers.
 
 For a role, --wait ends at once if RabbitMQ refuses the login or the queues, if the certificate of the broker or the \
@@ -149,7 +149,8 @@ fn check(options: &HealthOptions, loaded: &Loaded) -> Result<ExitCode, HealthErr
 
 impl Process {
     fn from_role(role: Role, config: &Config) -> Result<Self, HealthError> {
-        let base_url = config.local_url(address(config, role).ok_or(HealthError::NoAddress)?);
+        let address = address(config, role).ok_or(HealthError::NoAddress)?;
+        let base_url = url_in_dev(config, role).unwrap_or_else(|| config.local_url(address));
         let bearer = match role {
             Role::Web | Role::Manager => Running::bearer_for(&base_url, Running::find(config), config),
             Role::Scraper | Role::Shop | Role::Ftp | Role::Node | Role::Dev => None,
@@ -220,6 +221,17 @@ fn readiness_url(url: &Url) -> String {
         url.set_path("/readyz");
     }
     url.into()
+}
+
+/// Returns the base URL of the manager or the first web node of a `dev` in this folder, unless the role's address is set.
+fn url_in_dev(config: &Config, role: Role) -> Option<String> {
+    let has_usual_address = address(config, role) == address(&Config::default(), role);
+    let dev = Running::find(config).filter(|running| running.is_dev() && has_usual_address)?;
+    match role {
+        Role::Web => dev.nodes.into_iter().next(),
+        Role::Manager => dev.manager,
+        Role::Scraper | Role::Shop | Role::Ftp | Role::Node | Role::Dev => None,
+    }
 }
 
 /// Returns the address of a role's health endpoints.

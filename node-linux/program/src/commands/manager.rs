@@ -19,6 +19,9 @@ use crate::{
     output::{self, one_line},
 };
 
+/// The server that these commands need, for an error.
+const MANAGER: &str = "the manager, not that of a node";
+
 /// Options of commands that send a request to the manager.
 #[derive(Debug, Args)]
 pub(crate) struct ManagerTarget {
@@ -55,6 +58,17 @@ impl RequestError {
     pub(super) fn at(url: &str) -> impl FnOnce(ClientError) -> Self {
         move |error| Self::Client { url: url.to_owned(), error }
     }
+
+    /// Adds which `server` the command needs, if the one that it has asked lacks the route.
+    pub(super) fn needing(self, server: &str) -> Self {
+        match &self {
+            // If only an entry is missing, the response names it.
+            Self::Client { error: ClientError::Refused { status: 404, problem }, .. } if problem.detail.is_none() => {
+                Self::Refused(format!("{self}. This command needs the URL of {server}"))
+            }
+            _ => self,
+        }
+    }
 }
 
 /// Sends a request to the manager, and prints the response as JSON or as `text` formats it.
@@ -66,7 +80,8 @@ pub(super) fn run<T: Serialize>(
 ) -> ExitCode {
     with_config(sources, async |config| {
         let (client, url) = client(options.url.as_ref(), config)?;
-        print_response(options.json, &request(&client, &url).await.map_err(RequestError::at(&url))?, text)
+        let response = request(&client, &url).await.map_err(RequestError::at(&url));
+        print_response(options.json, &response.map_err(|error| error.needing(MANAGER))?, text)
     })
 }
 
@@ -78,6 +93,11 @@ pub(super) fn client(url: Option<&ServerUrl>, config: &Config) -> Result<(WebCli
     let url = url.unwrap_or_else(|| config.local_url(config.manager.listen));
     // Without a token, the manager answers that it needs one.
     Ok((WebClient::with_tls(&config.tls.client()?, Running::bearer_for(&url, dev, config))?, url))
+}
+
+/// Returns whether a configuration is that of a manager.
+pub(super) fn is_of_manager(config: &Config) -> bool {
+    !config.manager.web.is_empty() && config.web.url.is_none()
 }
 
 /// Loads the configuration, runs a command, and prints its error.

@@ -32,6 +32,9 @@ pub(super) const INTERVAL: Duration = Duration::from_millis(100);
 /// Longest wait for a node's first response.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// The server that these commands need, for an error.
+pub(super) const NODE: &str = "a node, such as a web node, not that of the manager. Without --url, it looks for a node";
+
 /// Options of commands that ask a node.
 #[derive(Debug, Args)]
 pub(crate) struct NodeTarget {
@@ -66,7 +69,7 @@ impl NodeTarget {
     ) -> ExitCode {
         with_config(sources, async |config| {
             let (client, url) = self.connect(config).await?;
-            command(&client, &url).await
+            command(&client, &url).await.map_err(|error| error.needing(NODE))
         })
     }
 

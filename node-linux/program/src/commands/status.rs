@@ -19,7 +19,7 @@ use symphony_protocols::{http::ClientError, unix_time::now_ms};
 use self::causes::Causes;
 use super::{
     manager::{RequestError, explain, format_time, print_response, with_config},
-    node_target::{NodeTarget, first_reachable},
+    node_target::{NODE, NodeTarget, first_reachable},
     table::{self, BAD, Cell, GOOD, IS_TERMINAL, WARNING},
 };
 use crate::output;
@@ -87,7 +87,7 @@ pub(super) fn run(node: &NodeTarget, is_watching: bool, sources: &Sources) -> Ex
             let cause = start::missing_database(&node.web_urls(config), config).await?;
             Err(cause.map_or(error, RequestError::Refused))
         }
-        result => result,
+        result => result.map_err(|error| error.needing(NODE)),
     })
 }
 

@@ -19,18 +19,28 @@ pub(crate) struct Running {
 }
 
 impl Running {
-    /// Reads the data folder. A command that is configured for a cluster must never reach it instead, and gets none.
+    /// Reads the usual data folder.
     pub(crate) fn find(config: &Config) -> Option<Self> {
+        Self::find_in(Path::new(DEFAULT), config)
+    }
+
+    /// Reads a data folder. A command that is configured for a cluster must never reach it instead, and gets none.
+    pub(crate) fn find_in(folder: &Path, config: &Config) -> Option<Self> {
         if config.api.bearer().is_ok() || !config.node.members.is_empty() {
             return None;
         }
-        let read = |name| fs::read_to_string(Path::new(DEFAULT).join(name)).ok();
+        let read = |name| fs::read_to_string(folder.join(name)).ok();
         Some(Self {
             nodes: read(URLS_FILE)?.lines().map(str::to_owned).collect(),
             manager: read(MANAGER_FILE).map(|url| url.trim().to_owned()),
             front: read(PUBLIC_URL_FILE).map(|url| url.trim().to_owned()),
             bearer: Bearer::new(&read(TOKEN_FILE)?).ok()?,
         })
+    }
+
+    /// Returns whether the process is `dev`, which chooses the addresses of its roles itself.
+    pub(crate) const fn is_dev(&self) -> bool {
+        self.front.is_none()
     }
 
     /// Returns the token for requests to `url`. The token in the folder goes to nobody else.

@@ -91,6 +91,8 @@ impl Plan {
             return Err(LaunchError::FolderOfServe(data.clone()));
         }
         data_folder::prepare(data)?;
+        // A second process in this folder must end before it prints addresses.
+        drop(data_folder::lock(data)?);
         let ports = Ports::new(options.first_port.get());
         let shop = take(ports.shop).await?;
         let manager = take(ports.manager).await?;
@@ -121,6 +123,8 @@ impl Plan {
             config.manager.web.push(format!("http://{}", address(listener)?));
         }
         config.web.managers = vec![format!("http://{}", addresses.manager)];
+        // Users may add products of the demonstration shop in the pages, as under Compose.
+        config.api.private_hosts.push(addresses.shop.ip().to_string());
         sites::choose(&mut config, &options.addresses, addresses.shop);
         let own_lists = feeds::choose(&mut config, options)?;
         let nodes = plan_nodes(data, &mut config, web, &ports).await?;

@@ -13,7 +13,7 @@ use super::{HealthError, RETRY_EVERY};
 use crate::{
     commands::{
         config::connect,
-        manager::explain,
+        manager::{explain, is_of_manager},
         table::{self, BAD, Cell, GOOD, WARNING},
     },
     data_folder::running::Running,
@@ -77,13 +77,18 @@ async fn check_queue(report: &mut PipelineReport, config: &Config, tls: &Tls) {
     }
 }
 
-/// Returns the manager of `serve` or `dev` in this folder, or else those of `web.managers`, or else that of this machine.
+/// Returns the manager of `serve` or `dev` in this folder, or else those of `web.managers` and that of this machine.
 fn manager_urls(config: &Config) -> Vec<String> {
-    match Running::find(config).and_then(|running| running.manager) {
-        Some(url) => vec![url],
-        None if config.web.managers.is_empty() => vec![config.local_url(config.manager.listen)],
-        None => config.web.managers.clone(),
+    if let Some(url) = Running::find(config).and_then(|running| running.manager) {
+        return vec![url];
     }
+    // Under Compose, one name stands for both managers, and may lead to the one that hangs.
+    let own = config.local_url(config.manager.listen);
+    let mut urls = config.web.managers.clone();
+    if urls.is_empty() || (is_of_manager(config) && !urls.contains(&own)) {
+        urls.push(own);
+    }
+    urls
 }
 
 /// Returns the names of the stages that keep items from being stored.
@@ -123,6 +128,16 @@ fn row(stage: &Stage) -> [Cell; 4] {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_manager_asks_itself_after_the_listed_managers() {
+        let mut config = Config::default();
+        config.web.managers = vec!["http://manager:8000".into()];
+        assert_eq!(manager_urls(&config), config.web.managers);
+
+        config.manager.web = vec!["http://web1:8080".into()];
+        assert_eq!(manager_urls(&config), ["http://manager:8000".to_owned(), config.local_url(config.manager.listen)]);
+    }
 
     #[test]
     fn only_a_stage_on_the_way_to_the_database_keeps_the_cluster_from_storing() {
