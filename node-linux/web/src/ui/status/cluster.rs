@@ -43,7 +43,8 @@ fn leader(report: &ClusterReport, dev: Option<&DevControl>) -> Markup {
                 p.muted {
                     "Term " (report.term)
                     @if let Some(since_ms) = report.leader.as_ref().and_then(|leader| leader.since_ms) {
-                        " · since " (time::clock(since_ms, report.at_ms)) " · for " (time::between(since_ms, report.at_ms))
+                        " · since " (time::clock(since_ms, report.at_ms)) " · "
+                        span.unbroken { "for " (time::between(since_ms, report.at_ms)) }
                     }
                 }
             }
