@@ -26,7 +26,8 @@ const SITE_NAME_SIZE_MAX: usize = 64;
 const ADDRESS_SIZE_MAX: usize = 2048;
 
 /// How a definition from a request gets to a private address.
-const REMEDY: &str = "to allow all private addresses, start Symphony with --set api.private_network=true (in a cluster: web nodes and managers)";
+const REMEDY: &str = "to allow all private addresses, start Symphony with --set api.private_network=true \
+                      (in a cluster: web nodes and managers)";
 
 /// Returns the settings of a request as the database stores them. The placeholder keeps a secret of the settings `before`.
 /// `config` is that of the leader.
