@@ -19,9 +19,8 @@ const FULL: u32 = 13;
 const LOGIN_REMEDY: &str = "with Docker Compose, set the database's password again, as \"Change keys and passwords\" in \
                             docs/compose.md shows; with a server of your own, check the user and the password in \
                             database.url, and the server's pg_hba.conf";
-const NO_DATABASE_REMEDY: &str = "with Docker Compose, `docker compose up --force-recreate --wait postgres` creates an empty \
-                                  database; with a server of your own, create the database, or correct its name in \
-                                  database.url";
+const NO_DATABASE_REMEDY: &str = "create the database (with Docker Compose: `docker compose up --force-recreate postgres \
+                                  --wait`); with a server of your own, also check its name in database.url";
 
 /// An error of the database.
 #[derive(Debug, Error)]
