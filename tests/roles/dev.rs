@@ -85,7 +85,9 @@ async fn a_newcomer_meets_no_dead_end_beside_dev() {
     assert!(succeed(&["password"]).await.contains(&format!("{manager}/app/password")));
     assert!(succeed(&["health", "web", "--timeout=30s"]).await.contains(&node));
     assert!(succeed(&["health", "manager", "--timeout=30s"]).await.contains(&manager));
-    succeed(&["site", "add", &format!("{}/product/a", dev.base("shop")), "--name=own"]).await;
+    let product = format!("{}/product/a", dev.base("shop"));
+    until("the advice", async || run(&["site", "add", &product]).2.contains("--name").then_some(())).await;
+    succeed(&["site", "add", &product, "--name=own"]).await;
 
     for (command, url, needed) in [
         (&["status"][..], &manager, "URL of a node"),
@@ -99,7 +101,9 @@ async fn a_newcomer_meets_no_dead_end_beside_dev() {
 
     let (is_done, output, _) = run(&["dev"]);
     assert!(!is_done && output.is_empty(), "{output}");
+
     dev.process.stop();
+    assert!(!succeed(&["password"]).await.contains(&manager), "the folder of a stopped dev names no address");
 }
 
 #[tokio::test(flavor = "multi_thread")]

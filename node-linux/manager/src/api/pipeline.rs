@@ -41,7 +41,8 @@ const FOREIGN_ADVICE: &str = "End the other program's subscription: `rabbitmqctl
 const FILES_ADVICE: &str = "Check that the FTP server runs. With Docker Compose, read `docker compose logs ftp`. With a \
                             server of your own, check address and password in `[ftp]`. The scraper keeps new files \
                             until the server is back.";
-const MAILS_ADVICE: &str = "Check the mail server and `mail.url`. Mails are retried for about two days.";
+const MAILS_ADVICE: &str =
+    "Check the mail server under Settings, or else in `mail.url`. Mails are retried for about two days.";
 
 /// The sources of the report.
 pub(crate) struct PipelineSources {

@@ -96,7 +96,7 @@ impl DataCommand {
         };
         create_private_files();
         let folder = &self.data().folder;
-        let dev = Running::find_in(folder, &loaded.config).filter(Running::is_dev);
+        let dev = Running::find_in(folder, &loaded.config);
         serve::settings::fill_defaults(&mut loaded, folder);
         let config = &loaded.config;
         let work = async {
@@ -124,7 +124,7 @@ async fn reset_password(config: &Config, folder: &Path, dev: Option<Running>) ->
         ));
     }
     let url = config.web.public_url.clone().or_else(|| fs::read_to_string(folder.join(PUBLIC_URL_FILE)).ok());
-    let url = url.or_else(|| dev?.manager).unwrap_or_else(|| config.local_url(pages_address(config)));
+    let url = url.or_else(|| dev?.manager_of_dev()).unwrap_or_else(|| config.local_url(pages_address(config)));
     let state = if lacks_password {
         "No password is set. Choose one"
     } else {

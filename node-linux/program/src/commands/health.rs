@@ -223,13 +223,13 @@ fn readiness_url(url: &Url) -> String {
     url.into()
 }
 
-/// Returns the base URL of the manager or the first web node of a `dev` in this folder, unless the role's address is set.
+/// Returns the base URL of the manager or a web node of a `dev` that runs in this folder, unless the role's address is set.
 fn url_in_dev(config: &Config, role: Role) -> Option<String> {
     let has_usual_address = address(config, role) == address(&Config::default(), role);
-    let dev = Running::find(config).filter(|running| running.is_dev() && has_usual_address)?;
+    let dev = Running::find(config).filter(|_| has_usual_address)?;
     match role {
-        Role::Web => dev.nodes.into_iter().next(),
-        Role::Manager => dev.manager,
+        Role::Web => dev.node_of_dev(),
+        Role::Manager => dev.manager_of_dev(),
         Role::Scraper | Role::Shop | Role::Ftp | Role::Node | Role::Dev => None,
     }
 }

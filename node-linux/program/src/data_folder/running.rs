@@ -1,11 +1,15 @@
 //! How commands find a `symphony dev` or `symphony serve` that runs in their working directory.
 
-use std::{fs, path::Path};
+use std::{fs, net::TcpStream, path::Path, time::Duration};
 
 use symphony_config::Config;
 use symphony_protocols::http::Bearer;
+use url::Url;
 
 use super::{DEFAULT, MANAGER_FILE, PUBLIC_URL_FILE, TOKEN_FILE, URLS_FILE};
+
+/// Longest wait for a connection to a port of this machine.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The latest process in the working directory, as its data folder tells.
 pub(crate) struct Running {
@@ -38,14 +42,26 @@ impl Running {
         })
     }
 
-    /// Returns whether the process is `dev`, which chooses the addresses of its roles itself.
-    pub(crate) const fn is_dev(&self) -> bool {
-        self.front.is_none()
+    /// Returns the URL of a web node of `dev`, if one runs.
+    pub(crate) fn node_of_dev(&self) -> Option<String> {
+        self.nodes.iter().find(|url| self.is_served_by_dev(url)).cloned()
+    }
+
+    /// Returns the URL of the manager of `dev`, if that runs.
+    pub(crate) fn manager_of_dev(&self) -> Option<String> {
+        self.manager.clone().filter(|url| self.is_served_by_dev(url))
     }
 
     /// Returns the token for requests to `url`. The token in the folder goes to nobody else.
     pub(crate) fn bearer_for(url: &str, dev: Option<Self>, config: &Config) -> Option<Bearer> {
         let dev = dev.filter(|dev| dev.nodes.iter().chain(&dev.manager).chain(&dev.front).any(|own| own == url));
         dev.map(|dev| dev.bearer).or_else(|| config.api.bearer().ok())
+    }
+
+    /// The folder outlasts `dev`, so only an open port shows that one of its URLs still holds.
+    fn is_served_by_dev(&self, url: &str) -> bool {
+        let addresses = Url::parse(url).ok().and_then(|url| url.socket_addrs(|| None).ok()).unwrap_or_default();
+        let is_dev = self.front.is_none();
+        is_dev && addresses.iter().any(|address| TcpStream::connect_timeout(address, CONNECT_TIMEOUT).is_ok())
     }
 }

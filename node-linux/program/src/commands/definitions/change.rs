@@ -112,6 +112,12 @@ async fn add_shop(changes: &Changes, shop: &Shop, name: Option<&str>, given: &Gi
     match site {
         None => changes.add_one(merged).await?,
         Some(site) if merged == stored_keys(&site) => changes.report("Nothing to add to", &site)?,
+        Some(site) if !new.is_empty() && !site.declared_by.is_empty() => {
+            return Err(refuse(format!(
+                "the site {name:?} of this shop comes from the file of a scraper: edit it there, or add a site of its own \
+                 with --name"
+            )));
+        }
         Some(site) => {
             let verb = if new.is_empty() { "Changed".to_owned() } else { format!("Added {} to", new.join(", ")) };
             changes.report(&verb, &changes.put(&name, merged, Expected::Version(site.version)).await?)?;
