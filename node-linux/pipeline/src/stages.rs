@@ -17,9 +17,9 @@ pub const SOURCE_TIMEOUT: Duration = Duration::from_secs(2);
 pub const LEADER_ADVICE: &str = "A leader needs a majority of the members, and the database. See the cluster \
                                         page or `symphony status`. Items wait in the queue.";
 /// The remedy if the database cannot be used.
-pub const DATABASE_ADVICE: &str = "Check that the database runs and has disk space. With Docker Compose, read \
-                                   `docker compose logs postgres`. With a server of your own, check `database.url`. \
-                                   Items wait in the queue.";
+pub const DATABASE_ADVICE: &str = "Check that the database runs and has disk space. With Docker Compose, \
+                                   `docker compose up --wait` starts it, and `docker compose logs postgres` has its \
+                                   errors. With a server of your own, check `database.url`. Items wait in the queue.";
 const UNWRITABLE_ADVICE: &str = "The database answers, but stores nothing. Items wait in the queue.";
 
 /// Returns the stage `database` without figures, as this process finds it.

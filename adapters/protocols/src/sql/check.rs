@@ -9,8 +9,9 @@ use std::time::Duration;
 use super::obstacle::Obstacle;
 use crate::finding::{Finding, sentence};
 
-const UNREACHABLE_REMEDY: &str = "check that the database runs and can be reached. With Docker Compose, read \
-                                  `docker compose logs postgres`. With a server of your own, check database.url";
+const UNREACHABLE_REMEDY: &str = "check that the database runs and can be reached. With Docker Compose, \
+                                  `docker compose up --wait` starts it, and `docker compose logs postgres` has its \
+                                  errors. With a server of your own, check database.url";
 
 /// Longest trial of a database, after the connection.
 const TRIAL_TIMEOUT: Duration = Duration::from_secs(30);

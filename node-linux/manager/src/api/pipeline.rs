@@ -30,17 +30,18 @@ use crate::{
 };
 
 const SCRAPER_ADVICE: &str = "Start the scraper, or correct its URL in `manager.scrapers`.";
-const QUEUE_ADVICE: &str = "Check that the broker runs and has disk space. With Docker Compose, read \
-                            `docker compose logs rabbitmq`. With a server of your own, check `broker.url`. The scraper \
-                            keeps new items until the queue is back.";
+const QUEUE_ADVICE: &str = "Check that the broker runs and has disk space. With Docker Compose, \
+                            `docker compose up --wait` starts it, and `docker compose logs rabbitmq` has its errors. \
+                            With a server of your own, check `broker.url`. The scraper keeps new items until the queue \
+                            is back.";
 const LOST_ADVICE: &str = "The manager has the scraper publish them again. Find out whether the queue was deleted or \
                            purged, has a policy that drops messages, or has another consumer.";
 const FOREIGN_ADVICE: &str = "End the other program's subscription: `rabbitmqctl list_consumers` shows it. The messages \
                               that it has acknowledged are lost. RabbitMQ also counts the consumers of a crashed node, \
                               so bring such a node back, or remove it.";
-const FILES_ADVICE: &str = "Check that the FTP server runs. With Docker Compose, read `docker compose logs ftp`. With a \
-                            server of your own, check address and password in `[ftp]`. The scraper keeps new files \
-                            until the server is back.";
+const FILES_ADVICE: &str = "Check that the FTP server runs. With Docker Compose, `docker compose up --wait` starts it, \
+                            and `docker compose logs ftp` has its errors. With a server of your own, check address and \
+                            password in `[ftp]`. The scraper keeps new files until the server is back.";
 const MAILS_ADVICE: &str =
     "Check the mail server under Settings, or else in `mail.url`. Mails are retried for about two days.";
 

@@ -22,10 +22,12 @@ const ERRORS_MAX: usize = 20;
 const SITE_ADVICE: &str = "Open the site in a browser. If it works, check `start` and the selectors in \
                            `[[scraper.sites]]`. The next run tries again.";
 const STATE_ADVICE: &str = "Check free space and permissions of the folder `scraper.state`.";
-const PUBLISH_ADVICE: &str = "Check that the broker runs. With Docker Compose, read `docker compose logs rabbitmq`. With a \
-                              server of your own, check the scraper's `broker.url`. The scraper keeps the items and retries.";
-const UPLOAD_ADVICE: &str = "Check that the FTP server runs. With Docker Compose, read `docker compose logs ftp`. With a \
-                             server of your own, check the scraper's `[ftp]`. The scraper keeps the files and retries.";
+const PUBLISH_ADVICE: &str = "Check that the broker runs. With Docker Compose, `docker compose up --wait` starts it, \
+                              and `docker compose logs rabbitmq` has its errors. With a server of your own, check the \
+                              scraper's `broker.url`. The scraper keeps the items and retries.";
+const UPLOAD_ADVICE: &str = "Check that the FTP server runs. With Docker Compose, `docker compose up --wait` starts \
+                             it, and `docker compose logs ftp` has its errors. With a server of your own, check the \
+                             scraper's `[ftp]`. The scraper keeps the files and retries.";
 
 /// Returns the route, and samples `progress` as long as the route exists.
 pub fn routes(progress: watch::Receiver<Progress>) -> Router {

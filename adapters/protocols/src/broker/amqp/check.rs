@@ -36,8 +36,9 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 /// busy queue.
 const DOWN_ANSWER_MAX: Duration = Duration::from_millis(200);
 
-const ADDRESS_REMEDY: &str = "Check that RabbitMQ runs. With Docker Compose, read `docker compose logs rabbitmq`. With a \
-                              server of your own, check scheme, host and port in `broker.url`, and for amqps `tls.ca`.";
+const ADDRESS_REMEDY: &str = "Check that RabbitMQ runs. With Docker Compose, `docker compose up --wait` starts it, and \
+                              `docker compose logs rabbitmq` has its errors. With a server of your own, check scheme, \
+                              host and port in `broker.url`, and for amqps `tls.ca`.";
 const HEALTH_REMEDY: &str = "Check that most nodes of RabbitMQ run, and read their logs.";
 
 /// See [`crate::broker::check::check`].
