@@ -158,12 +158,11 @@ impl TokenClient {
         let words = echo::hide(&words.chars().take(REASON_LEN_MAX).collect::<String>(), &secrets);
         let words = words.split(char::is_control).filter(|line| !line.is_empty()).collect::<Vec<_>>().join(" ");
 
+        // The plain text of a successful response may be a token.
+        let may_be_token = status.is_success() && body.is_string();
         let reason = match status {
             _ if status.is_redirection() => format!("{host} answers {status}, and redirects are not followed"),
-            // The plain text of a successful response may be a token.
-            _ if !words.is_empty() && !(status.is_success() && body.is_string()) => {
-                format!("{host} answers {status} ({words})")
-            }
+            _ if !words.is_empty() && !may_be_token => format!("{host} answers {status} ({words})"),
             _ => format!("{host} answers {status}, without a bearer token"),
         };
         TokenError { reason, is_secret_expired }

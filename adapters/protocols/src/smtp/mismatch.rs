@@ -16,8 +16,8 @@ pub(super) const NEEDS_STARTTLS: &str =
 pub(super) const ONLY_OAUTH: &str = "the server takes no passwords, only OAuth; enter tenant, client ID and client \
                                      secret under Settings, or set [mail.oauth]";
 
-const MICROSOFT_PASSWORD: &str = "check the password; Microsoft 365 takes no passwords by default, so there enter tenant, \
-                                  client ID and client secret under Settings, or set [mail.oauth]";
+const MICROSOFT_PASSWORD: &str = "check the password; Microsoft 365 takes no passwords by default, so there log in with \
+                                  OAuth: enter tenant, client ID and client secret under Settings, or set [mail.oauth]";
 
 pub(super) const NO_OAUTH: &str = "the server takes no tokens on this port, as it does not offer XOAUTH2; log in with a \
                                    password, or use another port or server";
