@@ -187,6 +187,8 @@ async fn only_a_refused_token_is_replaced_and_no_error_repeats_it() {
         (&[OFFER, "334 ", "535 5.7.3 not LINE"][..], 2, Some(OauthFault::RefusedToken)),
         (&[OFFER, "334", "334 e30=", "535 not secondsecond"], 2, Some(OauthFault::RefusedToken)),
         (&[OFFER, "334 ", "454 later for LINE"], 2, Some(OauthFault::RefusedToken)),
+        (&[OFFER, "334 ", "432 4.3.2 too many connections for LINE"], 1, None),
+        (&[OFFER, "334 ", "421 4.3.2 not available"], 1, None),
         (&[OFFER, "334 ", "235 fine", "530 firstfirst is withdrawn"], 1, Some(OauthFault::RefusedToken)),
         (&[OFFER, "334 ", "235 fine", "550 no such sender"], 1, None),
         (&[OFFER, "504 not here"], 0, None),

@@ -73,8 +73,8 @@ impl TokenLogin {
 
         match reply {
             Ok(_) => Ok(Verdict::Accepted),
-            // Servers that cannot check a token answer with 454, so a temporary refusal counts too.
-            Err(error) if error.status().is_some() => {
+            // Servers that cannot check a token answer with 454. Other temporary codes, such as 421, mean a busy server.
+            Err(error) if error.is_permanent() || error.status().map(u16::from) == Some(454) => {
                 Ok(Verdict::Refused(OauthFault::RefusedToken.error(failure(error).reason())))
             }
             Err(error) => Err(failure(error)),
