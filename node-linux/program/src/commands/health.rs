@@ -129,7 +129,7 @@ fn check(options: &HealthOptions, loaded: &Loaded) -> Result<ExitCode, HealthErr
     let runtime = runtime::Builder::new_current_thread().enable_all().build()?;
     let deadline = Instant::now() + options.wait.unwrap_or_default().min(WAIT_MAX);
 
-    let process = match &options.target {
+    let mut process = match &options.target {
         HealthTarget::Pipeline => {
             return Ok(match runtime.block_on(pipeline::fetch(config, &tls, deadline)) {
                 Ok(report) => pipeline::show(&report),
@@ -164,14 +164,14 @@ impl Process {
 
     /// Asks until the process is ready. Gives up at the `deadline`, and as soon as waiting cannot help.
     async fn until_ready(
-        &self,
+        &mut self,
         timeout: Duration,
         deadline: Instant,
         config: &Config,
         tls: &Tls,
     ) -> Result<(), HealthError> {
-        let bearer = self.role.as_ref().and_then(|role| role.bearer.as_ref());
         loop {
+            let bearer = self.role.as_ref().and_then(|role| role.bearer.as_ref());
             let Err(error) = ask(&self.readiness_url, bearer, timeout, tls).await else { return Ok(()) };
             if Instant::now() >= deadline {
                 return Err(error);
@@ -185,6 +185,11 @@ impl Process {
                 }
             }
             sleep(RETRY_EVERY).await;
+
+            // A `dev` that has started meanwhile has other addresses.
+            if let Some(local) = &self.role {
+                *self = Self::from_role(local.role, config)?;
+            }
         }
     }
 }
