@@ -13,7 +13,8 @@
 use crate::{Duration, Instant, Timing, election::Answer};
 
 /// The time that a busy disk may take to save a document. The cover of an earlier answer bridges a usual save, but a
-/// server's timeouts are often much shorter than this.
+/// server's timeouts are often much shorter than this. The longest election timeout is subtracted for that cover, so a
+/// member with timeouts of 1 to 2 s gets no extra time: its cover bridges a save of 1 s.
 const SLOW_SAVE: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Copy, Debug, Default)]
