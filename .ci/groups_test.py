@@ -33,7 +33,7 @@ class Groups(unittest.TestCase):
             self.assertLessEqual(len(names), 2, pattern)
 
     def test_a_stylesheet_needs_a_browser_and_the_queue_needs_compose(self) -> None:
-        self.assertEqual(self.words(".ci/groups --paths node-linux/web/assets/console.css"), ["web"])
+        self.assertEqual(self.words(".ci/groups --paths node-linux/roles/web/assets/console.css"), ["web"])
         self.words(".ci/run $(.ci/groups --paths adapters/protocols/src/broker/amqp.rs)")
         self.assertLessEqual({"chaos", "compose"}, set(self.words("cat ran")))
 

@@ -21,9 +21,9 @@
 //! |---|---|---|
 //! | `events` | `model/src/alert.rs` | **raise:** finds the events of a change that a rule asks for, such as "new" or "above a limit". Each receiver of the rule gets a row in `alerts` (`adapters/store/src/alerts/raised.rs`) |
 //! | `release` | `adapters/store/src/deferred.rs` | **defer:** makes deferred rows due. The row of a new item waits for the end of its site's first run, and the row of a tracked product for the end of its shop's round |
-//! | `bundle_alerts` | `node-linux/web/src/leader/outbox.rs` | **bundle:** takes all rows of a receiver, once a rule's `digest` and the pause after a burst are over (`adapters/store/src/alerts/bundle.rs`) |
+//! | `bundle_alerts` | `node-linux/roles/web/src/leader/outbox.rs` | **bundle:** takes all rows of a receiver, once a rule's `digest` and the pause after a burst are over (`adapters/store/src/alerts/bundle.rs`) |
 //! | `share` | `model/src/alert/told.rs` | **filter:** leaves out what the person has been notified of already, and records the rest in `told_news` (`adapters/store/src/alerts/told.rs`) |
-//! | `alerts` | `node-linux/notify/src/notices.rs` | **word:** writes the text; one transaction replaces the rows by one in `mails` |
+//! | `alerts` | `node-linux/shared/notify/src/notices.rs` | **word:** writes the text; one transaction replaces the rows by one in `mails` |
 //! | `claim_mails` | `adapters/store/src/mails/claims.rs` | **send:** gives that row to one manager, which sends it and retries |
 //!
 //! In "raise", `model/src/alert/number_limit.rs` compares a number with its limit, and `model/src/alert/delivery.rs` splits a rule's

@@ -10,7 +10,7 @@
 //!
 //! | function | file | calls | in order to |
 //! |---|---|---|---|
-//! | `store` | `node-linux/web/src/api/items.rs` | `moved_products` | keep the id of a scraped product whose URL has changed |
+//! | `store` | `node-linux/roles/web/src/api/items.rs` | `moved_products` | keep the id of a scraped product whose URL has changed |
 //! | `apply` | `adapters/store/src/items/messages.rs` | `matching` | read the offers of other shops for the same product |
 //! | `apply` | `model/src/change/state.rs` | `price_notes` | remember the old price, and a price that has vanished |
 //! | `between` | `model/src/change.rs` | `prices` | put price and stock into the change |
@@ -22,9 +22,9 @@
 //! | `most_detailed_first` | `adapters/store/src/alerts/raised.rs` | `offer_news` | choose the alert that is stored if several rules report one price |
 //! | `release` | `adapters/store/src/deferred.rs` | `watchlist::rounds`, `watchlist::same_product` | end the wait for a shop's round |
 //! | `share` | `model/src/alert/told.rs` | `offer_news` | leave out a price that the person knows already |
-//! | `bundle_alerts` | `node-linux/web/src/leader/outbox.rs` | `products` | add the names of shops, and verdicts |
-//! | `draft_changes` | `node-linux/notify/src/notices.rs` | `ranking`, `verdict` | list deals first, and name one in the subject. `ranking` orders records too, by the kind of their change |
-//! | `description` | `node-linux/notify/src/line.rs` | `offers`, `doubts` | word price, stock and doubts. `doubts` also marks any item that an upgrade reads differently |
+//! | `bundle_alerts` | `node-linux/roles/web/src/leader/outbox.rs` | `products` | add the names of shops, and verdicts |
+//! | `draft_changes` | `node-linux/shared/notify/src/notices.rs` | `ranking`, `verdict` | list deals first, and name one in the subject. `ranking` orders records too, by the kind of their change |
+//! | `description` | `node-linux/shared/notify/src/line.rs` | `offers`, `doubts` | word price, stock and doubts. `doubts` also marks any item that an upgrade reads differently |
 //!
 //! Outside that way, prices are not kept apart. `Item` has methods for its price, `Rule` has fields for limits of prices, and the table
 //! `items` has columns for them. The lists of items, their pages and their exports use `price` and `stock` directly. The scraper reads

@@ -26,7 +26,7 @@
 //! | function | file | what it does |
 //! |---|---|---|
 //! | `expected` | `model/src/watchlist/product.rs` | names the product that the scraper should find; the grant of the run carries that |
-//! | `admits` | `node-linux/scraper/src/run/product.rs` | drops the items of another product; the others are published like any item |
+//! | `admits` | `node-linux/roles/scraper/src/run/product.rs` | drops the items of another product; the others are published like any item |
 //! | `next_check_at_ms` | `model/src/schedule/cadence.rs` | on the scraper: puts the next check into the shop's round, or plans an early retry |
 //! | `store_runs` | `adapters/store/src/run_messages.rs` | stores the run's result, which follows its items in the queue |
 //! | `check` | `model/src/watchlist/check.rs` | in that transaction: recognises product and variant, and moves the history on |
@@ -44,10 +44,10 @@
 //! | function | file | what it does |
 //! |---|---|---|
 //! | `routines` | `adapters/store/src/work/routine.rs` | puts the baseline into the grant, so that the run need not wait for the queue |
-//! | `update` | `node-linux/scraper/src/state/files.rs` | leaves the files of the scraper as they are |
-//! | `upload_runs` | `node-linux/manager/src/consumer/attempt.rs` | in a cluster: sends the messages of many runs in one request, for one commit |
+//! | `update` | `node-linux/roles/scraper/src/state/files.rs` | leaves the files of the scraper as they are |
+//! | `upload_runs` | `node-linux/roles/manager/src/consumer/attempt.rs` | in a cluster: sends the messages of many runs in one request, for one commit |
 //! | `is_unchanged_by` | `model/src/watchlist/unchanged.rs` | recognises the check without the product's history; the row is not written |
-//! | `may_wait` | `node-linux/web/src/schedule/unstored.rs` | in `serve`: the result comes with the next poll, and waits for the rest of its round to share a commit |
+//! | `may_wait` | `node-linux/roles/web/src/schedule/unstored.rs` | in `serve`: the result comes with the next poll, and waits for the rest of its round to share a commit |
 
 mod alert;
 mod check;

@@ -10,7 +10,7 @@ const EXCEPTIONS: [(&str, &str); 8] = [
     ("node-linux/build.rs", "git"),
     ("tests/sim/src/plant/build.rs", "rustfmt"),
     // These name no other program.
-    ("node-linux/cluster/src/exec/guard.rs", "/proc/self/exe"),
+    ("node-linux/roles/cluster/src/exec/guard.rs", "/proc/self/exe"),
     ("node-linux/program/src/cli/groups.rs", "group"),
     // The README names Rust.
     ("tests/harness/board.rs", "rustc"),

@@ -17,7 +17,7 @@ JSON_SAMPLES = "tests/releases/samples/json/*"
 SAMPLES = [
     "tests/releases/samples/*/*.csv",
     JSON_SAMPLES,
-    "node-linux/feed/tests/files/*.*",
+    "node-linux/readers/feed/tests/files/*.*",
     "node-linux/shop/*.csv",
 ]
 SETTINGS = {"sizes.csv": 'key = ["Article", "Size"]', "makes.csv": 'key = ["Make", "Kind"]'}

@@ -2,7 +2,7 @@
 
 #![no_main]
 
-#[path = "../../../node-linux/feed/tests/samples/mod.rs"]
+#[path = "../../../node-linux/readers/feed/tests/samples/mod.rs"]
 mod samples;
 
 use std::{env, sync::LazyLock};

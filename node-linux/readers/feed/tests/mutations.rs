@@ -17,7 +17,7 @@ const PIECES: [&[u8]; 12] =
 
 /// Returns the kept inputs of the fuzz target `lists`.
 fn corpus() -> Vec<Vec<u8>> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/fuzz/corpus/lists");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/fuzz/corpus/lists");
     let mut inputs: Vec<_> =
         fs::read_dir(folder).unwrap().map(|file| fs::read(file.unwrap().path()).unwrap()).collect();
     inputs.sort();
