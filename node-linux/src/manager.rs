@@ -12,7 +12,7 @@ use symphony_adapters::{
     tls::Tls,
 };
 use symphony_config::Config;
-pub use symphony_pipeline::ManagerError;
+pub use symphony_routes::ManagerError;
 use tokio_util::sync::CancellationToken;
 
 use crate::config;

@@ -14,7 +14,7 @@ use symphony_adapters::{
     tls::TlsError,
 };
 use symphony_cluster::election::ElectionError;
-use symphony_pipeline::ManagerError;
+use symphony_routes::ManagerError;
 use symphony_scraper::ScrapeError;
 use thiserror::Error;
 

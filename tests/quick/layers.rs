@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, fs, path::Path};
 use toml::Table;
 
 /// The folder of each crate, and the crates that it may use.
-const LAYERS: [(&str, &str); 17] = [
+const LAYERS: [(&str, &str); 18] = [
     ("core", ""),
     ("model", ""),
     ("node-linux/readers/extract", "model"),
@@ -17,14 +17,15 @@ const LAYERS: [(&str, &str); 17] = [
     ("node-linux/shared/service", "raft model protocols client config"),
     ("node-linux/roles/cluster", "raft model protocols client config service"),
     ("node-linux/shared/notify", "model protocols client store config service"),
-    ("node-linux/shared/pipeline", "model protocols client store config service notify"),
-    ("node-linux/roles/web", "raft model protocols client store config service cluster feed notify pipeline"),
-    ("node-linux/roles/manager", "model protocols client store config service notify pipeline"),
+    ("node-linux/shared/faults", "model protocols store notify"),
+    ("node-linux/shared/routes", "model protocols client store config service notify faults"),
+    ("node-linux/roles/web", "raft model protocols client store config service cluster feed notify faults routes"),
+    ("node-linux/roles/manager", "model protocols client store config service notify faults routes"),
     ("node-linux/roles/scraper", "model extract protocols client config service"),
     ("node-linux/shop", "protocols config service"),
     (
         "node-linux/program",
-        "raft model extract feed protocols client store config service cluster notify pipeline web manager scraper shop",
+        "raft model extract feed protocols client store config service cluster notify faults routes web manager scraper shop",
     ),
 ];
 

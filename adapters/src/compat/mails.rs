@@ -1,6 +1,6 @@
 //! Writes that word their own mail, as in release 0.1.
 //!
-//! The roles do not call them: their wording is in `node-linux/shared/pipeline/src/wording.rs`.
+//! The roles do not call them: their wording is in `node-linux/shared/notify/src/wording.rs`.
 //! `node-linux/tests/interface/wording.rs` fails when the two differ.
 
 use crate::database::{Database, DatabaseError, FileState, Leader, MailText, NewFile, Outcome, Token};

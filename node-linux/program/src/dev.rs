@@ -20,14 +20,15 @@ use symphony_client::WebClient;
 use symphony_cluster::election;
 use symphony_config::Config;
 use symphony_manager::mailer;
-use symphony_pipeline::PipelineError;
 use symphony_protocols::{
     broker::{Broker as _, embedded::EmbeddedBroker},
     ftp_server::FtpServer,
     http::{self, Health},
     secret::create_private_files,
 };
-use symphony_scraper::{self as scraper, LatestFindings, Progress, ScrapeError, role::FtpUpload};
+use symphony_routes::PipelineError;
+use symphony_scraper as scraper;
+use symphony_scraper::{LatestFindings, Progress, ScrapeError, role::FtpUpload};
 use symphony_service::{ServiceError, listen};
 use symphony_shop as shop;
 use symphony_store::Store;

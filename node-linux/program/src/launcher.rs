@@ -12,13 +12,13 @@ use futures_util::TryFutureExt as _;
 use symphony_client::WebClient;
 use symphony_config::Config;
 use symphony_manager::{Fetchers, ManagerRole};
-use symphony_pipeline::{ManagerError, PipelineError};
 use symphony_protocols::{
     broker::Broker,
     http::{Health, Listener},
     smtp::Mailer,
     tls::Tls,
 };
+use symphony_routes::{ManagerError, PipelineError};
 use symphony_scraper::{Connections, LatestFindings, Leader, Progress, ScrapeError, Upload};
 use symphony_service::ServiceError;
 use symphony_store::Store;

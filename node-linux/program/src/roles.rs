@@ -1,5 +1,7 @@
 //! Starts the role that the command line names.
 
+mod ftp;
+
 use std::error::Error;
 
 use symphony_config::Config;
@@ -22,7 +24,7 @@ pub(crate) async fn run(command: &RoleCommand, mut config: Config, shutdown: Shu
             symphony_scraper::role::run(config, shutdown).await?;
         }
         RoleCommand::Shop(_) => symphony_shop::run(config, shutdown).await?,
-        RoleCommand::Ftp(_) => symphony_pipeline::ftp::run(config, shutdown).await?,
+        RoleCommand::Ftp(_) => ftp::run(config, shutdown).await?,
         RoleCommand::Node(_) => symphony_cluster::role::run(&config, None, shutdown).await?,
         RoleCommand::Exec(options) => symphony_cluster::role::run(&config, Some(options.job()), shutdown).await?,
         RoleCommand::Dev(options) => Box::pin(dev::run(options, config, shutdown)).await?,

@@ -12,14 +12,15 @@ use futures_util::TryFutureExt as _;
 use symphony_cluster::keys::Hangups;
 use symphony_config::Config;
 use symphony_manager::mailer;
-use symphony_pipeline::{access, open_database};
 use symphony_protocols::{
     broker,
     http::{self, Health, Listener},
     secret::create_private_files,
     task,
 };
-use symphony_scraper::{self as scraper, Upload, role::FtpUpload};
+use symphony_routes::{access, open_database};
+use symphony_scraper as scraper;
+use symphony_scraper::{Upload, role::FtpUpload};
 use symphony_service::{ServiceError, listen};
 use symphony_store::Store;
 use symphony_web::{Setup, WebNode};

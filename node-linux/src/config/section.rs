@@ -8,7 +8,8 @@ use symphony_adapters::{
     http::{Bearer, BearerError},
     tls::{self, TlsError},
 };
-use symphony_config::{self as live, Secret, duration, limit};
+use symphony_config as live;
+use symphony_config::{Secret, duration, limit};
 // `Route` is the name of release 0.0. An alias could warn, but `use` cannot name its variants.
 pub use symphony_config::{
     Field as FieldSettings, FieldKind, FtpTls, LogFormat, MemberKind, RouteMode, RouteMode as Route,

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use sha2::{Digest as _, Sha256};
 use symphony_adapters::database::{Database, DeadFile, FileState, Leader, MailText, NewFile, Token};
-use symphony_pipeline::wording::{dead_file, new_file, new_leader};
+use symphony_notify::wording::{dead_file, new_file, new_leader};
 
 /// A new wording must also go into `adapters/src/compat/mails.rs`.
 #[tokio::test]

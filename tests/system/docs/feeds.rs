@@ -14,8 +14,9 @@ use super::{
 pub(super) fn uploads_workbooks(sections: &[Section]) {
     let [preview, dev, upload] = sections[0].commands.as_slice() else { panic!("{:?}", sections[0].commands) };
     let place = Place::new();
-    let take =
-        |name| fs::copy(repository().join("node-linux/readers/feed/tests/files").join(name), place.path("acme.xlsx")).unwrap();
+    let take = |name| {
+        fs::copy(repository().join("node-linux/readers/feed/tests/files").join(name), place.path("acme.xlsx")).unwrap()
+    };
     take("acme.xlsx");
     let settings = settings_with("path");
     let (feed, _rule) = settings.split_once("\n\n").unwrap();

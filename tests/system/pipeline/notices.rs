@@ -1,5 +1,5 @@
 //! Seeded stories of outages, with real processes. The oracle reads only what reaches the owner: the inbox, the phone, the
-//! front page and the monitor. `symphony-pipeline` plays many more in virtual time.
+//! front page and the monitor. `symphony-faults` plays many more in virtual time.
 //!
 //! A busy machine can cause further faults, so each story counts only the notices about the part that it has broken.
 

@@ -12,8 +12,8 @@ use std::{
 
 use clap::Subcommand;
 use symphony_config::{Config, RouteMode, Setting, Sources};
-use symphony_pipeline::access;
 use symphony_protocols::{secret::create_private_files, tls::TlsError};
+use symphony_routes::access;
 use symphony_store::{DatabaseError, Store};
 use thiserror::Error;
 

@@ -11,8 +11,8 @@ use clap::{Args, ValueEnum, builder::PossibleValuesParser};
 use symphony_client::WebClient;
 use symphony_config::Sources;
 use symphony_model::{change::ChangeKind, listing::ItemSort};
-use symphony_pipeline::export::ExportFormat;
 use symphony_protocols::http::ClientError;
+use symphony_routes::export::ExportFormat;
 use thiserror::Error;
 use url::form_urlencoded::Serializer;
 

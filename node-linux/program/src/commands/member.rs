@@ -4,7 +4,8 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand, ValueEnum};
 use symphony_client::WebClient;
-use symphony_config::{self as config, Sources};
+use symphony_config as config;
+use symphony_config::Sources;
 use symphony_model::api::{MemberInfo, Members};
 use symphony_protocols::http::ClientError;
 

@@ -6,7 +6,8 @@ mod price_list;
 use std::{fmt::Write as _, fs::File, io::Read as _, num::NonZeroUsize, path::Path, process::ExitCode};
 
 use clap::Args;
-use symphony_config::{self as config, Config, Site, Sources};
+use symphony_config as config;
+use symphony_config::{Config, Site, Sources};
 use symphony_model::{
     definition::Kind,
     item::{Item, Source},

@@ -8,7 +8,8 @@ use std::{
 
 use clap::Args;
 use symphony_cluster::election::directory::{Directory, ValueError};
-use symphony_config::{self as config, Sources};
+use symphony_config as config;
+use symphony_config::Sources;
 use symphony_protocols::state_file::{Store, StoreError};
 use symphony_raft::Term;
 use thiserror::Error;

@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use symphony_cluster::election::ElectionError;
-use symphony_pipeline::PipelineError;
 use symphony_protocols::broker::BrokerError;
+use symphony_routes::PipelineError;
 use symphony_scraper::ScrapeError;
 use symphony_service::ServiceError;
 use symphony_store::DatabaseError;

@@ -1,14 +1,14 @@
 //! Role `ftp`: the FTP server between scraper and manager.
 
-use symphony_config::{self as config, Config};
+use symphony_config as config;
+use symphony_config::Config;
 use symphony_protocols::{ftp_server::FtpServer, http::Health};
+use symphony_routes::PipelineError;
 use symphony_service::listen;
 use tokio_util::sync::CancellationToken;
 
-use crate::PipelineError;
-
 /// Runs the role until `shutdown`.
-pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), PipelineError> {
+pub(super) async fn run(config: Config, shutdown: CancellationToken) -> Result<(), PipelineError> {
     let (listener, tls) = listen::open("ftp_server.operations", config.ftp_server.operations, &config).await?;
     let server = FtpServer::bind(config::ftp_server(&config.ftp_server)).await?.with_identity(tls.identity().cloned());
     let server = server.with_passive_address(config.ftp_server.passive_address);

@@ -4,7 +4,7 @@ use std::{fs, io, path::Path, time::Duration};
 
 use symphony_cluster::{election::ElectionError, keys};
 use symphony_config::{Config, Database, Ftp, Loaded, Node, Secret};
-use symphony_pipeline::access::random_secret;
+use symphony_routes::access::random_secret;
 
 use crate::{
     data_folder::{self, DATABASE_FILE, QUEUE_FILE, SERVE_STATE_FILE, TOKEN_FILE},

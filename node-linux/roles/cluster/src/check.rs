@@ -3,7 +3,8 @@
 use std::{process::Stdio, time::Duration};
 
 use symphony_client::WebClient;
-use symphony_config::{self as config, CheckScope};
+use symphony_config as config;
+use symphony_config::CheckScope;
 use symphony_protocols::{driver::Status, http::ClientError};
 use tokio::{
     io::AsyncReadExt as _,

@@ -1,8 +1,8 @@
 //! Tells the leader that this manager runs, so that the loss of one of several managers is noticed.
 
 use symphony_client::WebClient;
-use symphony_pipeline::{
-    faults::replicas::{CHECK_IN_EVERY, CHECK_IN_PATH, CheckIn},
+use symphony_faults::{
+    replicas::{CHECK_IN_EVERY, CHECK_IN_PATH, CheckIn},
     stages::SOURCE_TIMEOUT,
 };
 use tokio::time::sleep;

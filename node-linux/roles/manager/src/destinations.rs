@@ -5,11 +5,9 @@ use std::{
     time::Duration,
 };
 
+use symphony_faults::{KnownReceivers, StoredDestinations};
 use symphony_model::alert::Recipients;
-use symphony_pipeline::{
-    faults::{KnownReceivers, StoredDestinations},
-    preferences::MailServer,
-};
+use symphony_notify::preferences::MailServer;
 use symphony_protocols::{
     smtp::{MailSettingsError, Mailer},
     tls::Tls,

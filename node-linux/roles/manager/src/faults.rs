@@ -1,4 +1,4 @@
-//! Watches the cluster for lasting faults, and reports them. [`symphony_pipeline::faults`] has the overview.
+//! Watches the cluster for lasting faults, and reports them. [`symphony_faults`] has the overview.
 //!
 //! - `observer`: asks all sources, and updates the log.
 //! - `letters`: sorts the dead letters by cause.
@@ -24,15 +24,13 @@ use axum::{Json, Router};
 use futures_util::FutureExt as _;
 use symphony_client::WebClient;
 use symphony_config::Config;
-use symphony_pipeline::{
-    ManagerError,
-    faults::{FAULTS_PATH, Fault, FaultList, FaultLog, SharedLog},
-};
+use symphony_faults::{FAULTS_PATH, Fault, FaultList, FaultLog, SharedLog};
 use symphony_protocols::{
     http::{Bearer, ClientError, Health},
     smtp::Mailer,
     tls::Tls,
 };
+use symphony_routes::ManagerError;
 use symphony_service::{Routes, openapi::Operation};
 use tokio::sync::{broadcast, watch};
 use tokio_util::sync::CancellationToken;

@@ -29,13 +29,13 @@ use metrics::gauge;
 use symphony_client::WebClient;
 use symphony_config as config;
 use symphony_model::records::{FileState, Token};
-use symphony_pipeline::gauge::as_gauge;
 use symphony_protocols::{
     backoff::Backoff,
     ftp::{FtpClient, FtpError, FtpSettings, RemoteFile},
     http::Dependency,
     tls::Tls,
 };
+use symphony_routes::gauge::as_gauge;
 use symphony_store::{DatabaseError, Store};
 use thiserror::Error;
 use tokio::{

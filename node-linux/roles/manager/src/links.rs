@@ -9,7 +9,7 @@ use symphony_model::{
     feed::link::{LinkFailure, LinkFile, LinkState, LinkValidators, ListLink},
     records::FileState,
 };
-use symphony_pipeline::wording;
+use symphony_notify::wording;
 use symphony_protocols::{backoff::Backoff, tls::Tls};
 use symphony_store::Store;
 use tokio::time::{sleep, timeout};

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use symphony_pipeline::preferences::MailServer;
+use symphony_notify::preferences::MailServer;
 use symphony_protocols::http::{Dependency, Health};
 use symphony_store::Store;
 use tokio::sync::Notify;

@@ -14,13 +14,13 @@ use reqwest::{Response, StatusCode, header::AUTHORIZATION, redirect};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 use symphony_model::records::{Leader, MailOutcome, NewFile, Token};
-use symphony_pipeline::ManagerError;
 use symphony_protocols::{
     broker::{self, Broker, Depth},
     ftp_server::{FtpServer, FtpServerSettings},
     http::{ClientError, health::DependencyStatus, serve},
     smtp::MailSettings,
 };
+use symphony_routes::ManagerError;
 use symphony_store::Store;
 use symphony_test_support::{eventually, in_time};
 use symphony_web::{
@@ -83,7 +83,7 @@ impl RunningManager {
     async fn start_in(folder: TempDir, with: With) -> Self {
         let database = open(&folder).await;
         if let Some(leader) = &with.fence {
-            database.promote(leader, symphony_pipeline::wording::new_leader(leader, None)).await.unwrap();
+            database.promote(leader, symphony_notify::wording::new_leader(leader, None)).await.unwrap();
         }
         let mails = folder.path().join("mails").display().to_string();
         let mail = MailSettings {

@@ -150,7 +150,7 @@ mod tests {
         let database = Store::open(&format!("sqlite:{}/data", folder.path().display()), None).await.unwrap();
         let token = Token { term: 1, holder: 1 };
         let leader = Leader { token: token.clone(), url: String::new() };
-        database.promote(&leader, symphony_pipeline::wording::new_leader(&leader, None)).await.unwrap();
+        database.promote(&leader, symphony_notify::wording::new_leader(&leader, None)).await.unwrap();
         let rules = [204, 404, 429, 503].map(|status| {
             let webhook = Some(format!("http://{address}/secret/{status}").into());
             let channel = Recipients { rule: status.to_string(), webhook, ..Recipients::default() };

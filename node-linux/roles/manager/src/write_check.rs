@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use symphony_client::WebClient;
+use symphony_faults::STORAGE;
 use symphony_model::records::Leader;
-use symphony_pipeline::faults::STORAGE;
 use symphony_store::{DatabaseError, Store};
 use tokio::time::timeout;
 

@@ -6,7 +6,8 @@ use std::sync::mpsc::Sender;
 
 use regex::Regex;
 use scraper::Selector;
-use symphony_config::{self as config, Field, FieldKind, Matcher, Site};
+use symphony_config as config;
+use symphony_config::{Field, FieldKind, Matcher, Site};
 use symphony_extract::{locale, product};
 use symphony_model::{change::reading::PAGE_READER, definition::file_name};
 use url::Url;

@@ -3,7 +3,8 @@
 use std::{path::Path, sync::Arc, time::SystemTime};
 
 use async_trait::async_trait;
-use symphony_config::{self as config, Config};
+use symphony_config as config;
+use symphony_config::Config;
 use symphony_protocols::{
     broker::{self, Broker, BrokerError},
     ftp::{FtpClient, FtpError, FtpSettings},

@@ -1,8 +1,7 @@
 //! The links in the leader's notices, and the signal that wakes its outbox.
 
 use symphony_config::Config;
-use symphony_notify::Notices;
-use symphony_pipeline::preferences::General;
+use symphony_notify::{Notices, preferences::General};
 use tokio::sync::{Notify, watch};
 
 /// The settings that the leader needs to write alerts.

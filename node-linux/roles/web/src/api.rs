@@ -29,8 +29,8 @@ use std::sync::LazyLock;
 
 use axum::{Json, Router};
 use symphony_cluster::{election, operate};
-use symphony_pipeline::leader_api::LeaderApi;
 use symphony_protocols::http;
+use symphony_routes::leader_api::LeaderApi;
 use symphony_service::{
     Routes,
     openapi::{self, Tag},
@@ -84,9 +84,9 @@ fn groups() -> Vec<Group> {
 
     vec![
         // Managers answer the reads of items and changes themselves.
-        Group::new("Items", symphony_pipeline::items::routes()),
+        Group::new("Items", symphony_routes::items::routes()),
         Group::new("Items", items::routes().merge(item_removal::routes()).merge(item_moves::routes())).forwarded(),
-        Group::new("Changes", symphony_pipeline::changes::routes()),
+        Group::new("Changes", symphony_routes::changes::routes()),
         Group::new("Changes", runs::routes()).forwarded(),
         Group::new("Watchlist", watchlist::routes()).forwarded(),
         Group::new("Comparison", comparison::routes()).forwarded(),

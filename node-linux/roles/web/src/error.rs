@@ -1,7 +1,7 @@
 //! Errors of the web role.
 
 use symphony_cluster::NodeError;
-use symphony_pipeline::PipelineError;
+use symphony_routes::PipelineError;
 use symphony_service::ServiceError;
 use thiserror::Error;
 

@@ -4,7 +4,7 @@
 //! its content, its rows and the reasons that quote them are only for the owner. Its name and its items stay open.
 
 use axum::http::HeaderMap;
-use symphony_pipeline::access::has_proof;
+use symphony_routes::access::has_proof;
 use symphony_store::DatabaseError;
 
 use crate::WebState;

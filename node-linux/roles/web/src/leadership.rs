@@ -25,11 +25,11 @@ use symphony_cluster::{
     operate::Cluster,
 };
 use symphony_config::LeaderMails;
+use symphony_faults::FENCE;
 use symphony_model::{
     api::LeaderInfo,
     records::{Leader, Token},
 };
-use symphony_pipeline::faults::FENCE;
 use symphony_protocols::{driver::Status, http::Health, lease::BootTime};
 use symphony_store::Store;
 use tokio::{

@@ -11,14 +11,16 @@ use axum::{
 };
 use futures_util::future::select_ok;
 use symphony_client::WebClient;
-use symphony_model::pipeline::{PipelineReport, Stage, StageName, StageState};
-use symphony_pipeline::{
-    cached::Cached,
-    faults::Fault,
-    previews::{self, SETTINGS_SIZE_MAX},
+use symphony_faults::{
+    Fault,
     stages::{LEADER_ADVICE, StoredFigures, diagnose_database, request_within},
 };
+use symphony_model::pipeline::{PipelineReport, Stage, StageName, StageState};
 use symphony_protocols::http::{BodyLimit, Problem, Proxy, ProxyError};
+use symphony_routes::{
+    cached::Cached,
+    previews::{self, SETTINGS_SIZE_MAX},
+};
 use symphony_service::{Routes, openapi};
 
 use super::WebState;

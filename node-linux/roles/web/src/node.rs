@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use symphony_cluster::{NodeError, RunningNode, election, keys::Hangups};
-use symphony_config::{self as config, Config, LeaderMails};
-use symphony_pipeline::{PipelineError, access, open_database};
+use symphony_config as config;
+use symphony_config::{Config, LeaderMails};
 use symphony_protocols::{
     broker::Broker,
     driver::{Commander, Status},
@@ -12,6 +12,7 @@ use symphony_protocols::{
     tls::Tls,
 };
 use symphony_raft::{Command, Term};
+use symphony_routes::{PipelineError, access, open_database};
 use symphony_service::{ServiceError, listen};
 use symphony_store::Store;
 use tokio::sync::{mpsc, watch};

@@ -15,7 +15,7 @@ mod summary;
 
 use std::time::Duration;
 
-use symphony_pipeline::{faults::DATABASE, stages::within};
+use symphony_faults::{DATABASE, stages::within};
 use symphony_protocols::task;
 use symphony_store::DatabaseError;
 use tokio::time::timeout;

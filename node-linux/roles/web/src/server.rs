@@ -7,11 +7,12 @@ use std::io;
 
 use axum::{Router, middleware};
 use futures_util::future::try_join_all;
-use symphony_pipeline::{access, faults::DATABASE};
+use symphony_faults::DATABASE;
 use symphony_protocols::{
     http::{self, Listener},
     task,
 };
+use symphony_routes::access;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 

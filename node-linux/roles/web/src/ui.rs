@@ -25,8 +25,8 @@ use axum::{
     routing::{get, post},
 };
 use symphony_model::listing::comparison::ComparisonSelection;
-use symphony_pipeline::export;
 use symphony_protocols::http::BodyLimit;
+use symphony_routes::export;
 use tokio_util::sync::CancellationToken;
 
 pub use self::forms::console::DevControl;
@@ -47,7 +47,7 @@ use super::WebState;
 pub(crate) fn routes(frames: Frames) -> Router<WebState> {
     let overviews = Extension(Overviews::default());
     let exports = export::routes("/app").merge(export::route::<ComparisonSelection, _>("/app")).into_router();
-    let data = exports.route("/app/items/{id}/json", get(symphony_pipeline::items::one));
+    let data = exports.route("/app/items/{id}/json", get(symphony_routes::items::one));
     Router::new()
         .route("/", get(|| async { Redirect::temporary("/app/") }))
         .route("/app", get(|| async { Redirect::temporary("/app/") }))

@@ -8,8 +8,8 @@ use std::{
     time::Duration,
 };
 
+use symphony_faults::{STORAGE, STORAGE_RECOVERY, WriteFailure, WriteHealth, WriteKind};
 use symphony_model::records::Token;
-use symphony_pipeline::faults::{STORAGE, STORAGE_RECOVERY, WriteFailure, WriteHealth, WriteKind};
 use symphony_protocols::http::Health;
 use symphony_store::{DatabaseError, Store, TrialScope};
 use tokio::{

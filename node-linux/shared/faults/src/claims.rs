@@ -79,7 +79,7 @@ impl MailClaims {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::faults::Subject;
+    use crate::Subject;
 
     /// Returns the answer to a claim of the mail about the queue: at its `end`, or while it lasts.
     fn ask(claims: &MailClaims, manager: &str, event: &str, is_sent: bool, at: Instant) -> &'static str {

@@ -11,7 +11,12 @@
 //! - `log`: decides when a fault has lasted, when it has ended, and which notice is due. `repeats` counts short failures.
 //! - `reporter`, `web_watch`: the cycles of a manager and of a web node, which send and remember the notices.
 //! - `claims`: lets one of several managers send each notice. `wording` has its text.
+//! - `stages`, `storing`: the report on the pipeline, in which a fault first shows.
+//! - `batches`: what a manager does after a failed upload. The seeded `stories` of outages play it too.
+//!
+//! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
+pub mod batches;
 mod claims;
 mod failovers;
 mod findings;
@@ -22,8 +27,10 @@ mod repeats;
 pub mod replicas;
 mod reporter;
 mod rollback;
+pub mod stages;
 #[cfg(test)]
 mod stories;
+pub mod storing;
 mod subject;
 mod web_watch;
 pub mod wording;

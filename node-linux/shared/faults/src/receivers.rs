@@ -8,9 +8,9 @@
 
 use serde::{Deserialize, Serialize};
 use symphony_model::alert::UsualChannel;
+use symphony_notify::preferences::MailServer;
 
 use super::{Fault, Subject};
-use crate::preferences::MailServer;
 
 const CAUSE: &str = "The database is new, or has gone back. It lacks the mail server and the channels that were last \
                      entered under Settings, so the manager keeps using those that it remembers.";

@@ -34,7 +34,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::faults::{FaultLog, Observation};
+    use crate::{FaultLog, Observation};
 
     #[test]
     fn a_loss_names_its_period_and_is_a_problem_for_a_day() {

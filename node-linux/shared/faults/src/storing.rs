@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use symphony_model::pipeline::{Diagnosis, Stage, StageName, StageState};
 
 use crate::{
-    faults::{DATABASE, STORAGE, STORAGE_RECOVERY},
+    DATABASE, STORAGE, STORAGE_RECOVERY,
     stages::{DATABASE_ADVICE, LEADER_ADVICE},
 };
 

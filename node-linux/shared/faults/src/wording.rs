@@ -98,7 +98,7 @@ pub(super) fn format_time(at_ms: i64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::faults::{Fault, Subject};
+    use crate::{Fault, Subject};
 
     #[test]
     fn a_mail_has_the_start_the_cause_and_the_remedy_of_each_fault() {

@@ -1,12 +1,13 @@
 //! Words notifications, and sends those that go over HTTP.
 //!
 //! - `notices`: the wording of alerts, summaries and problems of sites. `line` describes one change, and `draft` lays a
-//!   notice out. `file_notices`: the mail about new files. `text`: helpers.
+//!   notice out. `file_notices`, `wording`: the mails about files, links and leaders. `text`: helpers.
 //! - Only for prices: `product_notices` and `list_notices` word the problems of tracked products and price lists, `verdict`
 //!   says whether a price is good, and `line::offers` describes offers.
 //! - `webhook`: posts a row of the outbox. `receiver` and `refusal` read the response.
 //! - `services`: the request of each notification service, in a file of its name. `escape` keeps a shop's words as text.
-//! - `mail`: the mailer of an account, with its tokens.
+//! - `mail`: the mailer of an account, with its tokens. `preferences`: the mail server, the time zone and the base of
+//!   links, as the Settings page stores them.
 //! - `sample`, `dry_run`: try a channel or a rule.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
@@ -20,6 +21,7 @@ mod line;
 mod list_notices;
 mod mail;
 mod notices;
+pub mod preferences;
 mod product_notices;
 mod receiver;
 mod refusal;
@@ -28,6 +30,7 @@ pub mod services;
 mod text;
 mod verdict;
 pub mod webhook;
+pub mod wording;
 
 use symphony_config::Config;
 use symphony_model::alert::Rule;

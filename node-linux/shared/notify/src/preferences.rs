@@ -4,8 +4,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use symphony_config::{MailOauth, Mistake, http_url, is_sender, without_secrets};
 use symphony_model::secret::PLACEHOLDER;
-use symphony_notify::{MailAccount, encoded};
 use symphony_protocols::smtp::{self, MailSettings};
+
+use crate::{MailAccount, encoded};
 
 /// How times and links are written.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

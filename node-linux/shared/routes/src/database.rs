@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use axum::Router;
 use symphony_config::Config;
+use symphony_faults::DATABASE;
 use symphony_protocols::{
     backoff::Backoff,
     http::{Health, Listener},
@@ -13,7 +14,7 @@ use symphony_service::listen;
 use symphony_store::{DatabaseError, Store};
 use tokio_util::sync::CancellationToken;
 
-use crate::{PipelineError, access, faults::DATABASE};
+use crate::{PipelineError, access};
 
 /// Backoff between attempts to open the database.
 const RETRY_MIN: Duration = Duration::from_millis(200);

@@ -11,7 +11,10 @@ use symphony_protocols::unix_time::now_ms;
 
 use super::keys::list_name;
 use crate::{
-    commands::table::{self as columns, BAD, Cell, WARNING},
+    commands::{
+        table as columns,
+        table::{BAD, Cell, WARNING},
+    },
     output::one_line,
 };
 

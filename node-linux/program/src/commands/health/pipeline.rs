@@ -4,8 +4,8 @@ use std::{fmt::Write as _, process::ExitCode, time::Instant};
 
 use symphony_client::WebClient;
 use symphony_config::{Config, Loaded};
+use symphony_faults::storing::blocks_storing;
 use symphony_model::pipeline::{PipelineReport, Stage, StageName, StageState};
-use symphony_pipeline::storing::blocks_storing;
 use symphony_protocols::{broker::check::queue_failure, tls::Tls};
 use tokio::time::sleep;
 

@@ -4,7 +4,7 @@ use serde::Deserialize;
 use symphony_client::WebClient;
 use symphony_cluster::operate::MemberState;
 use symphony_config::{Config, Role};
-use symphony_pipeline::faults::DATABASE;
+use symphony_faults::DATABASE;
 use symphony_protocols::{
     broker,
     tls::{Refusal, Tls},

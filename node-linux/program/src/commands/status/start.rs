@@ -3,7 +3,7 @@
 use futures_util::future::join_all;
 use symphony_client::WebClient;
 use symphony_config::Config;
-use symphony_pipeline::{faults::DATABASE, stages::DATABASE_ADVICE};
+use symphony_faults::{DATABASE, stages::DATABASE_ADVICE};
 
 use super::causes::Causes;
 use crate::{commands::manager::RequestError, data_folder::running::Running, output::one_line};

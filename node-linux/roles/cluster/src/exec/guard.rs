@@ -35,7 +35,7 @@ use futures_util::future::OptionFuture;
 use rustix::process::{Pid, Signal, setsid};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use symphony_protocols::lease::BootTime;
-use tokio::signal::unix::{self as signals, SignalKind};
+use tokio::signal::{unix as signals, unix::SignalKind};
 
 use super::{
     Job,

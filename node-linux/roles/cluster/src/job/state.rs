@@ -11,7 +11,8 @@
 
 use std::{collections::VecDeque, net::IpAddr, sync::Arc, time::Duration};
 
-use symphony_config::{self as config, CheckScope};
+use symphony_config as config;
+use symphony_config::CheckScope;
 use symphony_protocols::unix_time::now_ms;
 use tokio::time::Instant;
 

@@ -12,11 +12,11 @@ use axum::{
 };
 use symphony_config as config;
 use symphony_model::{api::TERM_HEADER, records::Leader};
-use symphony_pipeline::access::accepts_html;
 use symphony_protocols::http::{
     ClientError, Problem, Proxy, ProxyError,
     target::{TargetError, target},
 };
+use symphony_routes::access::accepts_html;
 use tokio::time::{sleep, timeout};
 
 use super::{

@@ -15,11 +15,11 @@ use axum::{
 };
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use symphony_config::Config;
-use symphony_pipeline::origin::origin;
 use symphony_protocols::{
     backoff::Backoff,
     http::{Bearer, Problem, Proxy, events::Feed},
 };
+use symphony_routes::origin::origin;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 

@@ -18,17 +18,20 @@ use symphony_model::{
     preview::SitePreview,
     records::FileState,
 };
-use symphony_notify::{Notices, sample};
-use symphony_pipeline::{
+use symphony_notify::{
+    Notices,
     preferences::{General, MailServer},
-    previews::{self, SETTINGS_SIZE_MAX, SampleRequest, SentSample, Upload},
-    problem::read_failed,
+    sample,
 };
 use symphony_protocols::{
     http::{BodyLimit, Problem},
     task,
     tls::Tls,
     unix_time::now_ms,
+};
+use symphony_routes::{
+    previews::{self, SETTINGS_SIZE_MAX, SampleRequest, SentSample, Upload},
+    problem::read_failed,
 };
 use symphony_service::{
     Routes,

@@ -5,11 +5,11 @@ use std::time::Duration;
 use serde_json::Value;
 use symphony_client::WebClient;
 use symphony_model::preview::SitePreview;
-use symphony_pipeline::access;
 use symphony_protocols::{
     http::{Bearer, ClientError, Problem},
     tls::Tls,
 };
+use symphony_routes::access;
 use symphony_service::preview_events::{self, ProgressSender};
 
 /// Longest wait for a sign of life. A frozen scraper must not use up the time of the whole preview.

@@ -5,7 +5,7 @@
 //! for all of its site. If a request fails because of one message, the messages that do not wait for it are stored all
 //! the same.
 //!
-//! A batch that is refused or fails is split in halves ([`symphony_pipeline::batches`]), until they are stored or the bad
+//! A batch that is refused or fails is split in halves ([`symphony_faults::batches`]), until they are stored or the bad
 //! message is alone. That message becomes a dead letter in one of three ways:
 //!
 //! 1. The leader refuses its content.

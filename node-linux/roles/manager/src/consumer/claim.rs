@@ -11,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use symphony_pipeline::stages::SOURCE_TIMEOUT;
+use symphony_faults::stages::SOURCE_TIMEOUT;
 use symphony_protocols::{
     broker::server::{Occupancy, QueueServer},
     http::Health,

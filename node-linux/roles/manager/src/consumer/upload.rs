@@ -13,6 +13,7 @@ use futures_util::{StreamExt as _, stream};
 use serde::Serialize;
 use serde_json::value::RawValue;
 use symphony_client::WebClient;
+use symphony_faults::batches::{AfterFailure, BatchLimit};
 use symphony_model::{
     api::receipt::{Receipt, Receipts, is_in_seconds},
     change::reading::ItemReading,
@@ -20,7 +21,6 @@ use symphony_model::{
     records::{Leader, Outcome},
     run::{RunBatch, RunMessage},
 };
-use symphony_pipeline::batches::{AfterFailure, BatchLimit};
 use symphony_protocols::{
     backoff::Backoff,
     http::{ClientError, Dependency},

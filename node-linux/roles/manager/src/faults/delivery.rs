@@ -10,12 +10,12 @@ use std::{collections::VecDeque, time::Duration};
 
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
+use symphony_faults::{Outlet, StoredDestinations, wording};
 use symphony_model::{
     alert::{Destination, Message, Notice, Recipients},
     records::MailText,
 };
 use symphony_notify::webhook::{WebhookClient, WebhookError};
-use symphony_pipeline::faults::{Outlet, StoredDestinations, wording};
 use symphony_protocols::{
     backoff::Backoff,
     smtp::{MailError, OutgoingMail},
@@ -280,7 +280,7 @@ mod tests {
 
     use axum::{Router, http::StatusCode, routing::post};
     use serde_json::{Value, json};
-    use symphony_pipeline::faults::{FaultLog, Observation, Subject};
+    use symphony_faults::{FaultLog, Observation, Subject};
     use tokio::{net::TcpListener, sync::watch};
 
     use super::*;

@@ -13,7 +13,7 @@ use std::{
 };
 
 use symphony_config::Config;
-use symphony_pipeline::faults::{Fault, Subject, observe_every};
+use symphony_faults::{Fault, Subject, observe_every};
 use symphony_protocols::unix_time::now_ms;
 use tokio::{sync::watch, task::spawn_blocking, time::sleep};
 use tokio_util::sync::CancellationToken;

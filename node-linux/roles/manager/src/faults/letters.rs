@@ -8,12 +8,12 @@
 //! The first 20 causes get a fault each, and all further ones share one.
 
 use sha2::{Digest as _, Sha256};
-use symphony_model::letter_code::LetterCode;
-use symphony_notify::many;
-use symphony_pipeline::{
-    faults::{Fault, FirstLetter, Subject},
+use symphony_faults::{
+    Fault, FirstLetter, Subject,
     stages::{SOURCE_TIMEOUT, within},
 };
+use symphony_model::letter_code::LetterCode;
+use symphony_notify::many;
 use symphony_protocols::unix_time::now_ms;
 use symphony_store::LetterReason;
 

@@ -6,8 +6,8 @@
 
 use std::{path::PathBuf, time::Duration};
 
-use symphony_pipeline::{
-    faults::{KnownReceivers, MailedFault},
+use symphony_faults::{
+    KnownReceivers, MailedFault,
     stages::{SOURCE_TIMEOUT, within},
 };
 use symphony_store::ChangeMark;

@@ -9,8 +9,8 @@ use futures_util::future::join_all;
 use serde::de::DeserializeOwned;
 use symphony_client::WebClient;
 use symphony_config::Config;
-use symphony_pipeline::{
-    faults::{ClusterHealth, DATABASE, Fault, Findings, LeaderHistory, Observation, Subject, observe_every},
+use symphony_faults::{
+    ClusterHealth, DATABASE, Fault, Findings, LeaderHistory, Observation, Subject, observe_every,
     stages::{SOURCE_TIMEOUT, within},
 };
 use symphony_protocols::{http::Health, tls::Expiry, unix_time::now_ms};

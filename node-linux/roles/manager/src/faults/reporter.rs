@@ -2,13 +2,13 @@
 
 use symphony_client::WebClient;
 use symphony_config::Config;
-use symphony_model::alert::Notice;
-use symphony_pipeline::{
-    access::random_secret,
-    faults::{CLAIMS_PATH, MailClaim, MailGrant, MailedFault, Outlet, Reporter, ReporterIo},
+use symphony_faults::{
+    CLAIMS_PATH, MailClaim, MailGrant, MailedFault, Outlet, Reporter, ReporterIo,
     stages::{SOURCE_TIMEOUT, within},
 };
+use symphony_model::alert::Notice;
 use symphony_protocols::unix_time::now_ms;
+use symphony_routes::access::random_secret;
 use tokio_util::sync::CancellationToken;
 
 use super::{FaultWatch, delivery::Delivery, memory::Memory};

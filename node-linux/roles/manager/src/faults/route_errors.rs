@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use symphony_pipeline::faults::{Fault, Observation, Subject};
+use symphony_faults::{Fault, Observation, Subject};
 use tokio::sync::watch;
 
 /// A way that can fail.

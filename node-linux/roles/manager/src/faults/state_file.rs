@@ -11,11 +11,8 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
-use symphony_pipeline::{
-    access::random_secret,
-    faults::{MailedFault, StoredDestinations},
-    stages::within,
-};
+use symphony_faults::{MailedFault, StoredDestinations, stages::within};
+use symphony_routes::access::random_secret;
 use symphony_store::ChangeMark;
 use tokio::task::spawn_blocking;
 

@@ -10,7 +10,7 @@ use std::{
 
 use metrics::counter;
 use symphony_model::records::{DeadFile, FileState, Token};
-use symphony_pipeline::wording;
+use symphony_notify::wording;
 use symphony_store::{DatabaseError, Store};
 
 /// Most entries in the list, beside the one that says that there are more.

@@ -198,7 +198,7 @@ async fn a_file_in_the_ledger_is_not_sent_again() {
     let web = StandIn::start(1, []).await;
     let folder = TempDir::new().unwrap();
     let database = open(&folder).await;
-    database.promote(&web.leader(1), symphony_pipeline::wording::new_leader(&web.leader(1), None)).await.unwrap();
+    database.promote(&web.leader(1), symphony_notify::wording::new_leader(&web.leader(1), None)).await.unwrap();
     let known = ftp_root.path().join("known.csv");
     std::fs::write(&known, "known").unwrap();
     let modified = std::fs::metadata(&known).unwrap().modified().unwrap();
@@ -210,7 +210,7 @@ async fn a_file_in_the_ledger_is_not_sent_again() {
         sha256: hex::encode(Sha256::digest("known")),
         content: b"known".to_vec(),
     };
-    database.store_file(&web.leader(1).token, &file, Some(symphony_pipeline::wording::new_file(&file))).await.unwrap();
+    database.store_file(&web.leader(1).token, &file, Some(symphony_notify::wording::new_file(&file))).await.unwrap();
     std::fs::write(ftp_root.path().join("new.csv"), "new").unwrap();
     let running = RunningManager::start_in(folder, With { ftp: Some(ftp), ..With::default() }).await;
     eventually(async || web.set(|script| script.files.contains(&"/new.csv".to_owned()))).await;

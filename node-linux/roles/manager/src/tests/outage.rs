@@ -5,7 +5,8 @@ use reqwest::{
     Method,
     header::{ACCEPT, CONTENT_TYPE},
 };
-use symphony_pipeline::{access, faults::DATABASE};
+use symphony_faults::DATABASE;
+use symphony_routes::access;
 use symphony_test_support::free_port;
 
 use super::*;

@@ -24,7 +24,8 @@ use reqwest::{
         LOCATION, RETRY_AFTER,
     },
 };
-use symphony_config::{self as config, Site};
+use symphony_config as config;
+use symphony_config::Site;
 use symphony_model::secret::Redacted;
 use symphony_protocols::{backoff::Backoff, tls::Tls, unix_time::now_ms};
 use url::Url;

@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use symphony_config::Mistake;
 use symphony_model::alert::{Destination, UsualChannel, destination};
-use symphony_pipeline::problem::read_failed;
 use symphony_protocols::http::Problem;
+use symphony_routes::problem::read_failed;
 use symphony_service::{
     Routes,
     format::request::JsonBody,

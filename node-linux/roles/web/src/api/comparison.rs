@@ -15,8 +15,8 @@ use symphony_model::listing::{
     comparison::{Comparison, ComparisonSelection},
     sources::{ListedSource, SourceRole},
 };
-use symphony_pipeline::{export, paging::link_to_next, problem::read_failed};
 use symphony_protocols::http::Problem;
+use symphony_routes::{export, paging::link_to_next, problem::read_failed};
 use symphony_service::{
     Routes,
     format::request::JsonBody,

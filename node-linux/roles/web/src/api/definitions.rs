@@ -19,11 +19,11 @@ use symphony_model::{
     records::Page,
     secret::PLACEHOLDER,
 };
-use symphony_pipeline::{paging::link_to_next, previews::SETTINGS_SIZE_MAX, problem::read_failed};
 use symphony_protocols::{
     http::{BodyLimit, Problem},
     task,
 };
+use symphony_routes::{paging::link_to_next, previews::SETTINGS_SIZE_MAX, problem::read_failed};
 use symphony_service::{
     Routes,
     format::request::JsonBody,

@@ -2,8 +2,8 @@
 
 use axum::http::StatusCode;
 use symphony_model::{api::LeaderInfo, records::Token};
-use symphony_pipeline::problem::unavailable;
 use symphony_protocols::http::Problem;
+use symphony_routes::problem::unavailable;
 use symphony_store::DatabaseError;
 
 use super::authority;

@@ -14,13 +14,15 @@ use axum::{
 };
 use serde::Deserialize;
 use symphony_config::{FileMails, Mail};
+use symphony_faults::WriteKind;
 use symphony_model::{
     api::{FORMAT_HEADER, FileResponse},
     records::{Outcome, Page, StoredFile},
     run::is_report,
 };
-use symphony_pipeline::{faults::WriteKind, paging::link_to_next, problem::read_failed, wording};
+use symphony_notify::wording;
 use symphony_protocols::http::{BodyLimit, Problem};
+use symphony_routes::{paging::link_to_next, problem::read_failed};
 use symphony_service::{
     Routes,
     openapi::{HttpMethod, Operation},

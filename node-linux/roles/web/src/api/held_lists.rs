@@ -13,8 +13,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use symphony_model::feed::{ListState, PriceList};
 use symphony_notify::describe_list_state;
-use symphony_pipeline::problem::read_failed;
 use symphony_protocols::http::Problem;
+use symphony_routes::problem::read_failed;
 use symphony_service::{
     Routes,
     openapi::{HttpMethod, Operation},

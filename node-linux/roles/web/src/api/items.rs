@@ -19,6 +19,7 @@ use axum::{
     http::StatusCode,
     response::{IntoResponse as _, Response},
 };
+use symphony_faults::WriteKind;
 use symphony_model::{
     api::{
         TERM_HEADER,
@@ -27,7 +28,6 @@ use symphony_model::{
     change::reading::ItemBatch,
     records::{Outcome, Token},
 };
-use symphony_pipeline::faults::WriteKind;
 use symphony_protocols::{
     http::{BodyLimit, Problem},
     task,

@@ -20,8 +20,8 @@ use symphony_model::{
     item::weight::Weight,
 };
 use symphony_notify::dry_run;
-use symphony_pipeline::problem::read_failed;
 use symphony_protocols::{http::Problem, task};
+use symphony_routes::problem::read_failed;
 use symphony_service::{
     Routes,
     format::request::JsonBody,

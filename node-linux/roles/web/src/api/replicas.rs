@@ -1,7 +1,7 @@
 //! `POST /v1/check-ins`: managers report to the leader. `DELETE /v1/lost-replicas`: the owner goes on with fewer.
 
 use axum::{Json, extract::State, handler::Handler as _, http::StatusCode};
-use symphony_pipeline::faults::replicas::{CHECK_IN_PATH, CheckIn, ReplicaRole};
+use symphony_faults::replicas::{CHECK_IN_PATH, CheckIn, ReplicaRole};
 use symphony_protocols::http::{BodyLimit, Problem};
 use symphony_service::{
     Routes,

@@ -11,12 +11,12 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use symphony_config::Mistake;
-use symphony_pipeline::{
+use symphony_notify::preferences::{General, MailServer};
+use symphony_protocols::http::Problem;
+use symphony_routes::{
     access::{self, TOKEN_PREFIX},
-    preferences::{General, MailServer},
     problem::read_failed,
 };
-use symphony_protocols::http::Problem;
 use symphony_service::{
     Routes,
     format::{request::JsonBody, unknown::Parsed},

@@ -8,8 +8,8 @@ use axum::{
 };
 use serde::Serialize;
 use symphony_model::records::Counts;
-use symphony_pipeline::access::has_proof;
 use symphony_protocols::http::health::Readiness;
+use symphony_routes::access::has_proof;
 use symphony_service::{Routes, openapi::Operation};
 
 use crate::{

@@ -15,8 +15,8 @@ use symphony_model::{
     item::{Item, Money},
     text::fnv,
 };
-use symphony_pipeline::problem::read_failed;
 use symphony_protocols::{http::Problem, smtp};
+use symphony_routes::problem::read_failed;
 use symphony_service::{
     Routes,
     format::{request::JsonBody, unknown::Parsed},

@@ -14,8 +14,8 @@ use serde::{Deserialize, Serialize};
 use symphony_model::watchlist::{
     IgnoredPrice, ListedProduct, Order, PriceRange, PriceStep, ProductView, Show, WatchlistFilter, best_offers,
 };
-use symphony_pipeline::{paging::link_to_next, problem::read_failed};
 use symphony_protocols::http::Problem;
+use symphony_routes::{paging::link_to_next, problem::read_failed};
 use symphony_service::{
     Routes,
     openapi::{HttpMethod, Operation},

@@ -3,12 +3,12 @@
 use std::collections::HashMap;
 
 use axum::{Json, extract::State, handler::Handler as _};
+use symphony_faults::replicas::ReplicaRole;
 use symphony_model::{
     item::Item,
     records::Token,
     work::{BODY_SIZE_MAX, BaselineCursor, IDS_MAX, KnownSite, SiteRef, WorkAnswer, WorkRequest},
 };
-use symphony_pipeline::faults::replicas::ReplicaRole;
 use symphony_protocols::http::{BodyLimit, Problem};
 use symphony_service::{
     Routes,

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use symphony_pipeline::faults::{DATABASE, FENCE, STORAGE};
+use symphony_faults::{DATABASE, FENCE, STORAGE};
 use symphony_protocols::{
     http::{Dependency, Health, health::DependencyStatus},
     unix_time::now_ms,

@@ -4,14 +4,12 @@ use std::time::Duration;
 
 use symphony_cluster::operate::{Cluster, History};
 use symphony_config::LeaderMails;
+use symphony_faults::{LeaderHistory, wording::from_mail};
 use symphony_model::{
     alert::Recipients,
     records::{Leader, Token},
 };
-use symphony_pipeline::{
-    faults::{LeaderHistory, wording::from_mail},
-    wording::new_leader,
-};
+use symphony_notify::wording::new_leader;
 use symphony_store::DatabaseError;
 
 use super::as_over_http;

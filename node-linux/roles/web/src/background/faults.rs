@@ -4,16 +4,14 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use symphony_cluster::operate::Cluster;
+use symphony_faults::{
+    ClusterHealth, FAULTS_PATH, Fault, FaultList, MailedFault, Observation, Subject, WebIo, WebWatch, observe_every,
+    stages::{SOURCE_TIMEOUT, within},
+    wording,
+};
 use symphony_model::{
     alert::{Notice, Recipients},
     records::Token,
-};
-use symphony_pipeline::{
-    faults::{
-        ClusterHealth, FAULTS_PATH, Fault, FaultList, MailedFault, Observation, Subject, WebIo, WebWatch,
-        observe_every, wording,
-    },
-    stages::{SOURCE_TIMEOUT, within},
 };
 use symphony_protocols::{http::ClientError, unix_time::now_ms};
 use symphony_store::DatabaseError;

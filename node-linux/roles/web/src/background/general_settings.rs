@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use symphony_pipeline::preferences::General;
+use symphony_notify::preferences::General;
 
 use crate::{WebState, ticks::every};
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use symphony_pipeline::gauge::as_gauge;
+use symphony_routes::gauge::as_gauge;
 
 use crate::{WebState, ticks::every};
 

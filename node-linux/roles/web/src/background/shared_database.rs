@@ -10,9 +10,10 @@ use std::{collections::BTreeSet, net::IpAddr, time::Duration};
 use serde::Deserialize;
 use symphony_client::WebClient;
 use symphony_cluster::operate::Cluster;
-use symphony_config::{self as config, MemberKind};
+use symphony_config as config;
+use symphony_config::MemberKind;
+use symphony_faults::SHARED_DATABASE;
 use symphony_model::records::Token;
-use symphony_pipeline::faults::SHARED_DATABASE;
 use symphony_store::Store;
 use tokio::time::sleep;
 

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use symphony_config::FileMails;
 use symphony_model::{alert::Recipients, records::Token};
-use symphony_pipeline::preferences::MailServer;
+use symphony_notify::preferences::MailServer;
 use symphony_store::{Bundle, DatabaseError};
 use tokio::time::Instant;
 

@@ -17,8 +17,8 @@ use std::{
     time::{Duration, Instant},
 };
 
+use symphony_faults::WriteKind;
 use symphony_model::{feed::ListState, records::Token};
-use symphony_pipeline::faults::WriteKind;
 use symphony_store::{DatabaseError, FetchedFile};
 
 use super::task::LeaderTask;

@@ -1,10 +1,7 @@
 //! The lasting faults of the cluster, as entries of the list of problems.
 
-use symphony_pipeline::{
-    access::disclosure::Reader,
-    faults::{Fault, Subject},
-    stages::DATABASE_ADVICE,
-};
+use symphony_faults::{Fault, Subject, stages::DATABASE_ADVICE};
+use symphony_routes::access::disclosure::Reader;
 
 use super::entry::{ProblemDetail, ProblemEntry, ProblemKind};
 use crate::{WebState, background::database_health};

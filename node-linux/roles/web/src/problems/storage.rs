@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use symphony_faults::{Fault, Subject};
 use symphony_notify::many;
-use symphony_pipeline::faults::{Fault, Subject};
 use symphony_store::DatabaseError;
 use tokio::time::timeout;
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use axum::{Form, extract::State, http::HeaderMap, response::Response};
 use serde::Deserialize;
-use symphony_pipeline::access::session::Session;
+use symphony_routes::access::session::Session;
 
 use super::{
     account::login::set_cookie,

@@ -107,6 +107,8 @@ const MOVES: &[(&str, &str)] = &[
     ("symphony_program::serve::leader", "symphony_program::serve::single_node"),
     ("symphony_web::background::declaration", "symphony_web::background::config_sync"),
     ("symphony_manager::consumer::round", "symphony_manager::consumer::attempt"),
+    // Names of release 0.2.6.
+    ("symphony_pipeline", "symphony_routes"),
 ];
 
 /// Returns the directives that give moved modules the levels of their old names. Of two directives for one module the
@@ -180,6 +182,9 @@ mod tests {
             ("symphony::web::leadership", "symphony_web::leadership", "symphony_web::api::files"),
             ("symphony_pipeline", "symphony_manager::consumer", "symphony_scraper"),
             ("symphony_pipeline::web::feeds", "symphony_web::leader::price_lists", "symphony_web::leader::retention"),
+            ("symphony_pipeline", "symphony_routes::export::body", "symphony_raft"),
+            ("symphony_pipeline::database", "symphony_routes::database", "symphony_routes::problem"),
+            ("symphony::web::failure", "symphony_routes::problem", "symphony_routes::database"),
             ("symphony::scraper", "symphony_scraper::fetch::client", "symphony_shop"),
             ("symphony::scraper::fetch", "symphony_scraper::fetch::client", "symphony_scraper::fetch::crawl"),
             (

@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{Event, News};
-use crate::faults::Fault;
+use crate::Fault;
 
 const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 /// Time from the first notice to the first reminder, and between later reminders.

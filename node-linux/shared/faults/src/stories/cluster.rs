@@ -11,12 +11,10 @@ use tokio::time::Instant;
 
 use self::{io::Seen, records::Records};
 use crate::{
+    Fault, FaultLog, Findings, KnownReceivers, LeaderHistory, MailClaims, MailedFault, Observation, Reporter,
+    SharedLog, StoredDestinations, WebWatch, WriteHealth,
     batches::BatchLimit,
-    faults::{
-        Fault, FaultLog, Findings, KnownReceivers, LeaderHistory, MailClaims, MailedFault, Observation, Reporter,
-        SharedLog, StoredDestinations, WebWatch, WriteHealth,
-        replicas::{Replica, ReplicaRole, Roster},
-    },
+    replicas::{Replica, ReplicaRole, Roster},
     storing::StoreCheck,
 };
 

@@ -12,6 +12,7 @@ use axum::{
     response::{Html, IntoResponse as _, Response},
 };
 use maud::{DOCTYPE, Markup, PreEscaped, html};
+use symphony_faults::{DATABASE, Subject, stages::DATABASE_ADVICE};
 use symphony_protocols::http::{
     Bearer, Health, Problem,
     problem::{self, from_plain},
@@ -20,11 +21,7 @@ use symphony_protocols::http::{
 use tokio::time::timeout;
 
 use super::{disclosure::Reader, is_page, random_secret};
-use crate::{
-    faults::{DATABASE, Subject},
-    prose::{capitalized, prose},
-    stages::DATABASE_ADVICE,
-};
+use crate::prose::{capitalized, prose};
 
 const STYLE: &str = include_str!("outage_page.css");
 

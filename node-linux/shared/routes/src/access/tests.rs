@@ -6,13 +6,13 @@ use axum::{
     routing::{any, get},
 };
 use serde_json::Value;
+use symphony_faults::{DATABASE, FAULTS_PATH, Fault, FaultList, Subject};
 use symphony_model::pipeline::{PipelineReport, Stage, StageName};
 use symphony_protocols::http::{health::Report, operations, problem};
 use symphony_service::listen::starting_routes;
 use tower_service::Service as _;
 
 use super::*;
-use crate::faults::{DATABASE, FAULTS_PATH, Fault, FaultList, Subject};
 
 const RECIPIENT: &str = "owner@example.org";
 const DATABASE_HOST: &str = "192.0.2.5:5432";

@@ -14,8 +14,8 @@ use symphony_model::{
     price::typed_percentage,
     watchlist::{History, ProductAlert, ProductView, TrackedProduct, TrackedSite, parse_target, target_text},
 };
-use symphony_pipeline::problem::read_failed;
 use symphony_protocols::http::Problem;
+use symphony_routes::problem::read_failed;
 use symphony_service::format::request::JsonBody;
 use symphony_store::ProductEdit;
 use url::Url;

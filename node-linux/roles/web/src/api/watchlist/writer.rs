@@ -9,8 +9,8 @@ use symphony_model::{
     records::Token,
     watchlist::{ProductView, TrackedProduct, TrackedSite},
 };
-use symphony_pipeline::problem::read_failed;
 use symphony_protocols::http::Problem;
+use symphony_routes::problem::read_failed;
 use symphony_store::ProductEdit;
 
 use crate::{

@@ -5,8 +5,8 @@ use maud::{Markup, html};
 use symphony_config::Mistake;
 use symphony_model::alert::Destination;
 use symphony_notify::encoded;
-use symphony_pipeline::previews::SampleRequest;
 use symphony_protocols::http::Problem;
+use symphony_routes::previews::SampleRequest;
 
 use crate::{
     api::channels::{ChannelRequest, ChannelUses, ChannelView},

@@ -15,15 +15,15 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde::Deserialize;
-use symphony_pipeline::{
+use symphony_notify::preferences::General;
+use symphony_protocols::http::Problem;
+use symphony_routes::{
     access::{
         password::PASSWORD_LEN_MIN,
         session::{COOKIE_PREFIX, Session},
     },
-    preferences::General,
     problem::read_failed,
 };
-use symphony_protocols::http::Problem;
 use symphony_store::{CredentialKind, DatabaseError};
 
 use crate::{

@@ -5,11 +5,9 @@ use maud::{Markup, html};
 use serde_json::{Value, json};
 use symphony_config::Mistake;
 use symphony_model::secret::PLACEHOLDER;
-use symphony_pipeline::{
-    preferences::{Encryption, MailServer, OauthClient},
-    previews::SampleRequest,
-};
+use symphony_notify::preferences::{Encryption, MailServer, OauthClient};
 use symphony_protocols::http::Problem;
+use symphony_routes::previews::SampleRequest;
 
 use crate::ui::{
     forms::{

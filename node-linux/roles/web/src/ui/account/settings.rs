@@ -7,8 +7,10 @@ use axum::{
 use maud::{Markup, html};
 use serde_json::{Value, json};
 use symphony_model::pipeline::{StageName, StageState};
-use symphony_notify::encoded;
-use symphony_pipeline::preferences::{General, MailServer};
+use symphony_notify::{
+    encoded,
+    preferences::{General, MailServer},
+};
 use symphony_protocols::http::Problem;
 
 use super::{channels, mail};

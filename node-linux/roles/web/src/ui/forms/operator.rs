@@ -20,11 +20,11 @@ use symphony_model::{
     records::Page as Rows,
 };
 use symphony_notify::encoded;
-use symphony_pipeline::{
+use symphony_protocols::http::{BodyLimit, Problem};
+use symphony_routes::{
     access::{self, session::Session},
     previews::{SampleRequest, SentSample},
 };
-use symphony_protocols::http::{BodyLimit, Problem};
 use tokio::{
     sync::{Semaphore, SemaphorePermit},
     time::sleep,

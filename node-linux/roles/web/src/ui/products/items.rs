@@ -21,7 +21,7 @@ use symphony_model::{
     records::Page as Rows,
     stock::{self, Stock},
 };
-use symphony_pipeline::access::session::Session;
+use symphony_routes::access::session::Session;
 
 use crate::{
     WebState,

@@ -17,8 +17,8 @@ use symphony_model::{
     },
 };
 use symphony_notify::encoded;
-use symphony_pipeline::problem::read_failed;
 use symphony_protocols::http::Problem;
+use symphony_routes::problem::read_failed;
 use symphony_store::{DatabaseError, Store};
 
 use super::items;

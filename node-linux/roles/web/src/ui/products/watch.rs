@@ -13,7 +13,7 @@ use symphony_model::{
     listing::ListedItem,
     stock::Stock,
 };
-use symphony_pipeline::access::session::Session;
+use symphony_routes::access::session::Session;
 use symphony_store::DatabaseError;
 
 use super::items;

@@ -7,8 +7,8 @@ use axum::{
     response::{IntoResponse as _, Redirect, Response},
 };
 use symphony_model::{item::Money, price::typed_amount};
-use symphony_pipeline::access::session::Session;
 use symphony_protocols::http::Problem;
+use symphony_routes::access::session::Session;
 
 use super::{
     chart::ChartView,

@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 use symphony_model::feed::ListState;
-use symphony_pipeline::access::session::Session;
+use symphony_routes::access::session::Session;
 
 use crate::{
     problems::{ProblemDetail, ProblemEntry, ProblemKind},

@@ -16,8 +16,8 @@ use symphony_model::{
     pipeline::StageName,
     records::{DeadFile, DeadMail},
 };
-use symphony_pipeline::access::session::Session;
 use symphony_protocols::http::{ClientError, Problem};
+use symphony_routes::access::session::Session;
 
 use super::problem_list;
 use crate::{

@@ -13,8 +13,8 @@ use symphony_model::{
     records::StoredFile,
 };
 use symphony_notify::{describe_list_state, many};
-use symphony_pipeline::access;
 use symphony_protocols::task;
+use symphony_routes::access;
 use symphony_store::DatabaseError;
 use tokio::sync::Semaphore;
 

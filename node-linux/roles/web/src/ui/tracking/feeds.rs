@@ -14,8 +14,8 @@ use symphony_model::{
     feed::ListState,
 };
 use symphony_notify::{describe_list_state, describe_pages, encoded, list_page};
-use symphony_pipeline::{previews::Upload, problem::read_failed};
 use symphony_protocols::http::Problem;
+use symphony_routes::{previews::Upload, problem::read_failed};
 
 pub(crate) use self::columns::{edit, submit};
 use crate::ui::{

@@ -15,8 +15,8 @@ use symphony_model::{
     secret::PLACEHOLDER,
 };
 use symphony_notify::many;
-use symphony_pipeline::previews::SampleRequest;
 use symphony_protocols::http::Problem;
+use symphony_routes::previews::SampleRequest;
 
 use crate::{
     api::previews::RuleTrial,

@@ -10,8 +10,8 @@ use symphony_model::{
     definition::{Kind, SettingsRequest, SiteTable, State},
     listing::ItemSelection,
 };
-use symphony_pipeline::problem::read_failed;
 use symphony_protocols::http::Problem;
+use symphony_routes::problem::read_failed;
 
 use super::site_card;
 pub(crate) use super::site_card::url;

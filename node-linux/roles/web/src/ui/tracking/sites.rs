@@ -13,7 +13,7 @@ use symphony_model::{
     definition::{DefinitionView, Kind},
     records::Page as Rows,
 };
-use symphony_pipeline::access::session::Session;
+use symphony_routes::access::session::Session;
 use symphony_store::DatabaseError;
 
 use super::site_card::{Place, card};

@@ -12,8 +12,8 @@ use symphony_model::{
     watchlist::{Health, ProductView},
 };
 use symphony_notify::{encoded, many, product_page};
-use symphony_pipeline::problem::read_failed;
 use symphony_protocols::http::Problem;
+use symphony_routes::problem::read_failed;
 
 use super::done::Done;
 use crate::{

@@ -10,7 +10,7 @@ use axum::{
 use maud::{Markup, html};
 use serde::Deserialize;
 use symphony_model::watchlist::{Health, Order, ProductView, Show};
-use symphony_pipeline::access::session::Session;
+use symphony_routes::access::session::Session;
 use symphony_store::DatabaseError;
 
 use super::{

@@ -14,8 +14,8 @@ use symphony_model::{
     watchlist::{Health, ProductView},
 };
 use symphony_notify::{encoded, product_page};
-use symphony_pipeline::access::session::Session;
 use symphony_protocols::http::Problem;
+use symphony_routes::access::session::Session;
 use symphony_store::DatabaseError;
 
 use super::{

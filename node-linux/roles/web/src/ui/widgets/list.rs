@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 use serde::Deserialize;
-use symphony_pipeline::export::ExportFormat;
+use symphony_routes::export::ExportFormat;
 use url::form_urlencoded::Serializer;
 
 use super::overview::MANY_SITES;

@@ -4,8 +4,8 @@
 
 use std::{sync::Arc, time::Duration};
 
-use symphony_pipeline::cached::Cached;
 use symphony_protocols::task;
+use symphony_routes::cached::Cached;
 use symphony_store::{DatabaseError, Store};
 use tokio::{sync::watch, time::Instant};
 

@@ -7,7 +7,7 @@ use symphony_model::{
     price::UNKNOWN_CURRENCY,
     text::with_separators,
 };
-pub(crate) use symphony_pipeline::prose::{capitalized, prose};
+pub(crate) use symphony_routes::prose::{capitalized, prose};
 use url::Url;
 
 /// Longest text in a list, in characters.

@@ -3,7 +3,7 @@
 use symphony_model::alert::Notice;
 
 use super::{Cluster, Mail, Part};
-use crate::faults::{
+use crate::{
     Fault, MailClaim, MailGrant, MailedFault, Observation, Outlet, ReporterIo, Subject, WebIo, replicas::Roster,
 };
 

@@ -7,8 +7,8 @@ use tokio::time::Instant;
 
 use super::{Cluster, FAULT_AFTER, Part};
 use crate::{
+    STORAGE, STORAGE_RECOVERY, WriteFailure, WriteKind,
     batches::AfterFailure,
-    faults::{STORAGE, STORAGE_RECOVERY, WriteFailure, WriteKind},
     storing::{LeaderAnswer, blocks_storing},
 };
 

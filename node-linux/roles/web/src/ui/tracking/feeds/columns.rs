@@ -12,8 +12,8 @@ use symphony_model::{
     feed::{ColumnRole, ListColumn, ListReport},
 };
 use symphony_notify::{list_page, many};
-use symphony_pipeline::previews::Upload;
 use symphony_protocols::http::Problem;
+use symphony_routes::previews::Upload;
 
 use super::{LINK, file_input, url};
 use crate::{
