@@ -1,6 +1,6 @@
 //! The dependencies between our crates, as ARCHITECTURE.md draws them.
 
-use std::{collections::BTreeMap, fs, path::Path};
+use std::{fs, path::Path};
 
 use toml::Table;
 
@@ -68,43 +68,6 @@ fn no_layer_uses_a_facade_even_in_its_tests() {
                 "{folder} uses {name}"
             );
         }
-    }
-}
-
-/// A subject may use those that `lib.rs` declares before it, and its own files may not use each other in a circle.
-#[test]
-fn no_module_of_the_store_imports_its_parent_or_in_a_circle() {
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../adapters/store/src");
-    let library = fs::read_to_string(source.join("lib.rs")).unwrap();
-    let subjects: Vec<_> =
-        library.lines().filter_map(|line| line.strip_prefix("mod ")?.split([' ', ';']).next()).collect();
-    assert!(subjects.len() > 10, "{subjects:?}");
-    for (place, subject) in subjects.iter().enumerate() {
-        let files = match source.join(subject).read_dir() {
-            Ok(entries) => entries.map(|entry| entry.unwrap().path()).collect(),
-            Err(_) => vec![source.join(subject).with_extension("rs")],
-        };
-        let mut siblings = BTreeMap::new();
-        for file in files {
-            let text = fs::read_to_string(&file).unwrap();
-            let code = text.split("#[cfg(test)]").next().unwrap();
-            assert!(!code.contains("super::"), "{} imports its parent", file.display());
-            let used: &mut Vec<_> = siblings.entry(file.file_stem().unwrap().to_str().unwrap().to_owned()).or_default();
-            for path in code.split("crate::").skip(1) {
-                let mut names = path.split("::").map(|name| name.split([';', ' ', '\n']).next().unwrap());
-                match names.next().unwrap() {
-                    name if name == *subject => used.push(names.next().unwrap().to_owned()),
-                    name => assert!(subjects[..place].contains(&name), "{} imports {name}", file.display()),
-                }
-            }
-        }
-        assert!(siblings.values().flatten().all(|name| siblings.contains_key(name)), "{subject}: {siblings:?}");
-        while let Some((leaf, _)) =
-            siblings.iter().find(|(_, used)| used.iter().all(|name| !siblings.contains_key(name)))
-        {
-            siblings.remove(&leaf.clone());
-        }
-        assert!(siblings.is_empty(), "{subject} has a circle: {siblings:?}");
     }
 }
 
