@@ -32,7 +32,6 @@ macro_rules! forward {
         forward! { $(fn $name = $name($($argument: $type),*) -> $result;)+ }
     };
 }
-pub(crate) use forward;
 
 /// A pool of connections to the shared database. Cheap to clone.
 #[derive(Clone)]

@@ -29,7 +29,6 @@ pub use self::{
     prices::Offer,
     state::{Dirty, ItemState, MessageKind, Notes},
 };
-pub use crate::compat::Update;
 use crate::{
     item::{Doubt, Item, Money},
     stock::Stock,

@@ -22,7 +22,6 @@ pub mod api;
 pub mod change;
 #[doc(hidden)]
 pub mod clock;
-mod compat;
 #[doc(hidden)]
 pub mod definition;
 #[doc(hidden)]
@@ -73,6 +72,3 @@ pub mod update;
 pub mod watchlist;
 #[doc(hidden)]
 pub mod work;
-
-#[doc(hidden)]
-pub use compat::steering;

@@ -68,9 +68,6 @@ pub fn searchable(item: &Item) -> String {
     words + "\n" + AMOUNTS_MARK + &amounts + "\n"
 }
 
-/// The name in release 0.2.1, whose tests use it.
-pub use searchable as of_item;
-
 /// Separates thousands by commas. A text that is no number stays as it is.
 pub fn with_separators(number: &str) -> String {
     let (sign, unsigned) = number.strip_prefix('-').map_or(("", number), |unsigned| ("-", unsigned));

@@ -5,6 +5,7 @@ pub mod supplier;
 use sha2::{Digest as _, Sha256};
 use symphony_adapters::database::{Database, NewFile};
 use symphony_model::feed::{ListState, PriceList};
+use symphony_store::Store;
 use symphony_test_support::until;
 
 /// Stores a file under the present leader, and returns its SHA-256.
@@ -14,7 +15,7 @@ pub async fn upload(database: &Database, path: &str, modified_at_ms: i64, conten
     let file = NewFile { path, modified_at_ms, content_type, sha256, content: content.into() };
     until("a leader that stores the file", async || {
         let leader = database.leader().await.ok()??;
-        database.store_file_with_optional_mail(&leader.token, &file, None).await.ok()
+        Store::store_file(&database, &leader.token, &file, None).await.ok()
     })
     .await;
     file.sha256

@@ -2,10 +2,10 @@
 
 use std::sync::{Arc, atomic::Ordering};
 
-use symphony::config;
 use symphony_adapters::{item::Item, tls::Tls};
+use symphony_config::Scraper;
 use symphony_model::run::{RunMessage, RunResult};
-use symphony_scraper::{Wiring, run_wired};
+use symphony_scraper::Connections;
 use symphony_test_support::in_time;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -29,17 +29,22 @@ struct Told {
 async fn run(tracked: &Tracked) -> Told {
     symphony_adapters::tls::install_provider();
     let (before, folder) = (tracked.broker.count(), Folder::new());
-    let wiring = Wiring {
+    let connections = Connections {
         tls: Tls::new(None).unwrap(),
         broker: Arc::clone(&tracked.broker) as _,
-        reports_runs: true,
+        leader: None,
         upload: Arc::clone(&folder) as _,
         progress: watch::Sender::default(),
         findings: watch::Sender::default(),
         shutdown: CancellationToken::new(),
     };
-    let scraper = config::Scraper { state: tracked.state.path().to_owned(), ..config::Scraper::default() };
-    let running = run_wired(&scraper, std::slice::from_ref(&tracked.settings), wiring);
+    let settings = Scraper {
+        state: tracked.state.path().to_owned(),
+        sites: vec![tracked.settings.clone()],
+        run_messages: true,
+        ..Scraper::default()
+    };
+    let running = symphony_scraper::run(&settings, connections);
     // The result of the run tells of a failure.
     let _ = in_time(running).await.expect("ends in time");
     let (mut order, mut items, mut runs) = (String::new(), Vec::new(), Vec::<RunMessage>::new());

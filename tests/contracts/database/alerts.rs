@@ -11,6 +11,7 @@ use symphony_model::{
     item::Money,
     run::{RunFinding, RunResult},
 };
+use symphony_store::Store;
 
 use super::{
     assert_fenced,
@@ -85,18 +86,18 @@ pub(super) async fn mails(database: &Database, token: &Token) -> Vec<String> {
 }
 
 async fn close_summaries(database: &Database, token: &Token) {
-    for summary in database.due_digests().await.unwrap() {
+    for summary in database.due_summaries().await.unwrap() {
         let mail =
             (summary.changes.total() > 0).then(|| (text(format!("{:?}", summary.changes.counts)), Envelope::default()));
         // The answer to the first attempt may be lost.
-        database.close_digest(token, &summary, mail.clone()).await.unwrap();
-        database.close_digest(token, &summary, mail).await.unwrap();
+        database.close_summary(token, &summary, mail.clone()).await.unwrap();
+        database.close_summary(token, &summary, mail).await.unwrap();
     }
     release(&database.clone().into(), token).await;
 }
 
 /// Releases the alerts whose first run has ended.
-pub(super) async fn release(store: &symphony_store::Store, token: &Token) {
+pub(super) async fn release(store: &Store, token: &Token) {
     let word = &|_, _: &_, _: &_| unreachable!("no product is tracked");
     let products = symphony_store::Products { sites: &[].into(), rules: &Rules::default(), word };
     store.release(token, &store.deferred().await.unwrap(), &products).await.unwrap();
@@ -107,10 +108,10 @@ async fn an_alert_survives_its_leader_and_is_bundled_once(url: String) {
     let rules =
         Rules::from_iter([Rule { price_below: Limit::from_price(&"€200".parse().unwrap()), ..rule("cheap", &[]) }]);
     let batch = [priced(1, "€249"), priced(2, "€199"), priced(3, "€190"), priced(4, "€249"), priced(5, "€150")];
-    database.store_items_with_alerts(&old, &batch, &rules).await.unwrap();
+    Store::store_items(&database, &old, &batch, &rules).await.unwrap();
     let next = leader(2, 2);
     database.promote(&next).await.unwrap();
-    database.store_items_with_alerts(&next.token, &batch, &rules).await.unwrap();
+    Store::store_items(&database, &next.token, &batch, &rules).await.unwrap();
     let due = database.due_recipients().await.unwrap();
     assert_fenced(database.bundle_alerts(&old, &due, word).await, Some(&next));
     assert_eq!(mails(&database, &next.token).await, ["2"]);
@@ -126,7 +127,7 @@ async fn new_lows_and_rises_are_reported_for_any_item(url: String) {
         .zip(["€100", "€89", "€54.99", "€55", "€54.99", "€70", "€60"])
         .map(|(at_ms, price)| priced(at_ms, price))
         .collect();
-    database.store_items_with_alerts(&token, &batch, &Rules::from_iter([all])).await.unwrap();
+    Store::store_items(&database, &token, &batch, &Rules::from_iter([all])).await.unwrap();
 
     let check = |_: &Recipients, bundle| {
         let Bundle::Webhook(alerts) = bundle else { panic!("a mail") };
@@ -142,7 +143,7 @@ async fn many_rules_and_long_bursts_are_bundled_in_steps_that_lose_nothing(url: 
     for (rules, items) in [(60, 0..1), (4, 1..601)] {
         let all: Rules = (0..rules).map(personal_rule).collect();
         let batch: Vec<_> = items.map(incoming).collect();
-        database.store_items_with_alerts(&token, &batch, &all).await.unwrap();
+        Store::store_items(&database, &token, &batch, &all).await.unwrap();
         let due = database.due_recipients().await.unwrap();
         let step = database.bundle_alerts(&token, &due, word).await.unwrap();
         assert!((2..rules).contains(&step.len()), "{} of {rules}", step.len());
@@ -157,7 +158,7 @@ async fn rules_that_are_bundled_together_get_their_own_alerts(url: String) {
     for len in [1, 99, 100, 101, 1_000, 2, 1_001, 3] {
         let rules = Rules::from_iter([personal_rule(len)]);
         let batch: Vec<_> = (0..len).map(|number| incoming(len * 10_000 + number)).collect();
-        database.store_items_with_alerts(&token, &batch, &rules).await.unwrap();
+        Store::store_items(&database, &token, &batch, &rules).await.unwrap();
         expected.push(len);
     }
     let mut found: Vec<usize> = mails(&database, &token).await.iter().map(|it| it.parse().unwrap()).collect();
@@ -192,7 +193,7 @@ async fn a_person_hears_once_of_an_event_that_several_rules_and_sites_report(url
         let mut message = priced(at_ms, price);
         message.item.id = site.into();
         message.item.site = site.into();
-        database.store_items_with_alerts(&token, &[message], &rules).await.unwrap();
+        Store::store_items(&database, &token, &[message], &rules).await.unwrap();
 
         let told = Mutex::new(Vec::new());
         let note = |channel: &Recipients, bundle| {
@@ -253,7 +254,7 @@ async fn an_offer_that_passes_that_of_another_site_is_reported_once(url: String)
         let gtin = if site == "mine" { "036000291452" } else { "0036000291452" };
         let mut message = state(at_ms, json!({"gtin": gtin, "price": price.parse::<Money>().unwrap()}));
         (message.item.id, message.item.site) = (site.into(), site.into());
-        database.store_items_with_alerts(&token, &[message], &rules).await.unwrap();
+        Store::store_items(&database, &token, &[message], &rules).await.unwrap();
         assert_eq!(mails(&database, &token).await.len(), usize::from(is_reported), "{site} {price}");
     }
     assert_eq!(database.offers_of("mine").await.unwrap().0.len(), 3);
@@ -262,12 +263,11 @@ async fn an_offer_that_passes_that_of_another_site_is_reported_once(url: String)
 async fn a_digest_waits_for_its_time_and_keeps_its_changes(url: String) {
     let (database, token) = open_as_leader(&url).await;
     let daily = Rule { digest: Duration::from_secs(86_400), ..rule("new", &[Event::New]) };
-    database.store_items_with_alerts(&token, &[incoming(1), incoming(2)], &Rules::from_iter([daily])).await.unwrap();
+    Store::store_items(&database, &token, &[incoming(1), incoming(2)], &Rules::from_iter([daily])).await.unwrap();
     assert_eq!(mails(&database, &token).await, [""; 0]);
     assert_eq!(database.delete_changes(&token, i64::MAX).await.unwrap(), 0);
     // An urgent alert does not take the collected ones along.
-    database
-        .store_items_with_alerts(&token, &[incoming(3)], &Rules::from_iter([rule("new", &[Event::New])]))
+    Store::store_items(&database, &token, &[incoming(3)], &Rules::from_iter([rule("new", &[Event::New])]))
         .await
         .unwrap();
     assert_eq!(mails(&database, &token).await, ["1"]);
@@ -284,8 +284,7 @@ async fn a_webhook_gets_all_alerts_in_order_and_no_mail_server_gets_them(url: St
     let (database, token) = open_as_leader(&url).await;
     let mut hook = rule("hook", &[Event::New]);
     hook.recipients.webhook = Some("http://127.0.0.1/hook".into());
-    database
-        .store_items_with_alerts(&token, &(1..=250).map(incoming).collect::<Vec<_>>(), &Rules::from_iter([hook]))
+    Store::store_items(&database, &token, &(1..=250).map(incoming).collect::<Vec<_>>(), &Rules::from_iter([hook]))
         .await
         .unwrap();
     bundle_all(&database, &token).await;
@@ -299,19 +298,19 @@ async fn a_webhook_gets_all_alerts_in_order_and_no_mail_server_gets_them(url: St
 async fn the_alerts_of_a_first_run_wait_for_its_end(url: String) {
     let (database, token) = open_as_leader(&url).await;
     let rules = Rules::from_iter([rule("new", &[Event::New])]);
-    database.store_run(&token, &run(1, &[], None)).await.unwrap();
+    database.store_run(&token, &run(1, &[], None), &Rules::default(), None).await.unwrap();
     for first in [0, 400] {
         let batch: Vec<_> = (first..first + 400).map(incoming).collect();
-        database.store_items_with_alerts(&token, &batch, &rules).await.unwrap();
+        Store::store_items(&database, &token, &batch, &rules).await.unwrap();
         close_summaries(&database, &token).await;
         assert_eq!(mails(&database, &token).await, [""; 0]);
     }
-    database.store_run(&token, &run(1, &[], Some(RunResult::default()))).await.unwrap();
+    database.store_run(&token, &run(1, &[], Some(RunResult::default())), &Rules::default(), None).await.unwrap();
     close_summaries(&database, &token).await;
     assert_eq!(mails(&database, &token).await, ["{New: 800}", "800"]);
 
-    database.store_run(&token, &run(2, &[], None)).await.unwrap();
-    database.store_items_with_alerts(&token, &[incoming(800)], &rules).await.unwrap();
+    database.store_run(&token, &run(2, &[], None), &Rules::default(), None).await.unwrap();
+    Store::store_items(&database, &token, &[incoming(800)], &rules).await.unwrap();
     assert_eq!(mails(&database, &token).await, ["1"], "later runs hold nothing");
 }
 
@@ -320,13 +319,13 @@ async fn a_summary_of_a_run_waits_for_its_items_and_is_written_once(url: String)
     let result = |items_new, items_gone| Some(RunResult { items_new, items_gone, ..RunResult::default() });
     database.store_items(&token, &[incoming(1)]).await.unwrap();
     let asked = std::time::Instant::now();
-    database.store_run(&token, &run(500, &[], result(2, 0))).await.unwrap();
+    database.store_run(&token, &run(500, &[], result(2, 0)), &Rules::default(), None).await.unwrap();
     // The database waits for ten seconds.
-    assert!(database.due_digests().await.unwrap().is_empty() || asked.elapsed() > Duration::from_secs(9));
+    assert!(database.due_summaries().await.unwrap().is_empty() || asked.elapsed() > Duration::from_secs(9));
     database.store_items(&token, &[incoming(2)]).await.unwrap();
     for message in [run(500, &[], result(2, 0)), run(2_000, &[], result(0, 0)), run(3_000, &[1], result(0, 1))] {
         for _ in 0..2 {
-            database.store_run(&token, &message).await.unwrap();
+            database.store_run(&token, &message, &Rules::default(), None).await.unwrap();
             close_summaries(&database, &token).await;
         }
     }
@@ -340,8 +339,8 @@ async fn a_site_that_breaks_or_recovers_causes_one_mail(url: String) {
         for &(started_at_ms, broken) in runs {
             let findings = vec![RunFinding { broken, text: "a\0".into() }];
             let message = run(started_at_ms, &[], Some(RunResult { findings, ..RunResult::default() }));
-            let mail = (text(started_at_ms), Envelope::default());
-            database.store_run_with_alerts(&token, &message, &Rules::default(), Some(mail)).await.unwrap();
+            let notice = text(started_at_ms).into();
+            database.store_run(&token, &message, &Rules::default(), Some(notice)).await.unwrap();
         }
         mails(&database, &token).await
     };
@@ -361,7 +360,7 @@ async fn a_person_hears_of_a_price_again_only_after_it_was_clearly_higher(url: S
     for (prices, count) in [(&["€60", "€54.99"][..], 1), (&["€56", "€54.99"], 0), (&["€70", "€56", "€55"], 1)]
     {
         let batch: Vec<_> = prices.iter().zip(&mut times).map(|(price, at_ms)| priced(at_ms, price)).collect();
-        database.store_items_with_alerts(&token, &batch, &rules).await.unwrap();
+        Store::store_items(&database, &token, &batch, &rules).await.unwrap();
         database.bundle_alerts(&token, &database.due_recipients().await.unwrap(), word).await.unwrap();
         assert_eq!(mails(&database, &token).await.len(), count, "{prices:?}");
     }
@@ -388,7 +387,7 @@ async fn a_wobbling_number_is_mailed_once_but_hides_no_other_alert_and_no_webhoo
         (vec![heat(29.5), json!({"heat": 31, "door": "open"})], 1, 1),
     ] {
         let batch: Vec<_> = fields.iter().zip(&mut times).map(|(fields, at_ms)| state(at_ms, fields.clone())).collect();
-        database.store_items_with_alerts(&token, &batch, &rules).await.unwrap();
+        Store::store_items(&database, &token, &batch, &rules).await.unwrap();
 
         let counts = Mutex::new((0, 0));
         let counting = |channel: &Recipients, bundle: Bundle| {
@@ -407,7 +406,7 @@ async fn a_wobbling_number_is_mailed_once_but_hides_no_other_alert_and_no_webhoo
 
 async fn a_crossed_limit_and_a_removal_are_reported_and_the_mail_knows_the_limit(url: String) {
     let (database, token) = open_as_leader(&url).await;
-    let store = symphony_store::Store::from(database.clone());
+    let store = Store::from(database.clone());
     let heat = Rule { limits: vec!["air.heat above 30".parse().unwrap()], ..rule("heat", &[]) };
     let rules = Rules::from_iter([rule("all", &[Event::New, Event::Gone]), heat]);
 

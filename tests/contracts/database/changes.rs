@@ -110,7 +110,7 @@ async fn repeated_late_and_equal_states_are_no_changes(url: String) {
     let next = leader(2, 2);
     database.promote(&next).await.unwrap();
     assert_fenced(database.store_items(&token, &[priced(7, "€1")]).await, Some(&next));
-    assert_fenced(database.store_run(&token, &run(8, &[1], None)).await, Some(&next));
+    assert_fenced(database.store_run(&token, &run(8, &[1], None), &Rules::default(), None).await, Some(&next));
     assert_eq!(kinds(&database).await, [(New, 5)]);
 }
 
@@ -141,7 +141,7 @@ async fn a_correction_is_in_the_history_but_in_no_summary(url: String) {
     store.store_batch(&token, checked(batch, &readings), &Rules::default()).await.unwrap();
     assert_eq!(all(&database).await.iter().filter(|change| change.values.correction).count(), 2);
 
-    database.store_run(&token, &run(3_000, &[], Some(RunResult::default()))).await.unwrap();
+    database.store_run(&token, &run(3_000, &[], Some(RunResult::default())), &Rules::default(), None).await.unwrap();
     let summary = database.due_summaries().await.unwrap().pop().unwrap().changes;
     assert_eq!(summary.counts, BTreeMap::from([(New, 1)]));
     assert_eq!(summary.first.len(), 1);
@@ -149,7 +149,7 @@ async fn a_correction_is_in_the_history_but_in_no_summary(url: String) {
 
 async fn an_item_is_gone_once_and_comes_back(url: String) {
     let (database, token) = open_as_leader(&url).await;
-    let gone = async |message| database.store_run(&token, &message).await.unwrap();
+    let gone = async |message| database.store_run(&token, &message, &Rules::default(), None).await.unwrap();
     store(&database, &token, priced(10, "€5")).await;
     assert_eq!(gone(run(9, &[1], None)).await, 0, "it was seen during that run");
     assert_eq!(gone(RunMessage { site: "other".into(), ..run(20, &[1], None) }).await, 0);
@@ -165,11 +165,11 @@ async fn a_scraper_that_has_lost_its_state_brings_an_item_back(url: String) {
     let (database, token) = open_as_leader(&url).await;
     let mut first = priced(10, "€5");
     store(&database, &token, first.clone()).await;
-    database.store_run(&token, &run(20, &[1], None)).await.unwrap();
+    database.store_run(&token, &run(20, &[1], None), &Rules::default(), None).await.unwrap();
     store(&database, &token, first.clone()).await;
     first.item.scraped_at_ms = 30;
     store(&database, &token, first).await;
-    database.store_run(&token, &run(20, &[1], None)).await.unwrap();
+    database.store_run(&token, &run(20, &[1], None), &Rules::default(), None).await.unwrap();
     assert_eq!(kinds(&database).await, [(New, 10), (Gone, 20), (Back, 30)]);
 }
 
@@ -217,7 +217,7 @@ async fn feed_and_list_select_by_site_kind_and_item(url: String) {
     for message in [incoming(1), incoming(2), elsewhere, priced(2_000, "€1")] {
         store(&database, &token, message).await;
     }
-    database.store_run(&token, &run(3_000, &[2], None)).await.unwrap();
+    database.store_run(&token, &run(3_000, &[2], None), &Rules::default(), None).await.unwrap();
     for (query, ids) in [
         (json!({}), vec![1, 2, 3, 4, 5]),
         (json!({"site": "shop"}), vec![1, 2, 4, 5]),

@@ -13,6 +13,7 @@ use symphony_model::{
     listing::{ItemSelection, ItemSort},
     run::{RunFinding, RunMessage, RunResult},
 };
+use symphony_store::Store;
 
 use super::{
     alerts::rule,
@@ -137,7 +138,7 @@ async fn a_retired_item_is_in_the_feed_but_in_no_alert_and_no_summary(url: Strin
     let retired = all(&database).await.pop().unwrap();
     assert!(retired.kind == ChangeKind::Gone && retired.values.retired);
 
-    database.store_run(&token, &run(2_000, &[2], Some(RunResult::default()))).await.unwrap();
+    database.store_run(&token, &run(2_000, &[2], Some(RunResult::default())), &Rules::default(), None).await.unwrap();
     let changes = database.due_summaries().await.unwrap().pop().unwrap().changes;
     let gone: Vec<_> = changes.first.iter().filter(|it| it.kind == ChangeKind::Gone).map(|it| &it.item_id).collect();
     assert_eq!((changes.counts[&ChangeKind::Gone], gone), (1, vec![&item(2).id]));
@@ -146,22 +147,28 @@ async fn a_retired_item_is_in_the_feed_but_in_no_alert_and_no_summary(url: Strin
     let mut back = rule("back", &[Event::BackInStock]);
     back.recipients.to = vec!["buyer@example.org".into()];
     let rules = Rules::from_iter([back, fall]);
-    database.store_items_with_alerts(&token, &[priced(3_000, "5 EUR")], &rules).await.unwrap();
+    Store::store_items(&database, &token, &[priced(3_000, "5 EUR")], &rules).await.unwrap();
     assert_eq!(database.due_recipients().await.unwrap().len(), 1, "only the fall");
-    database.store_items_with_alerts(&token, &[of_site("shop", 2, 3_000)], &rules).await.unwrap();
+    Store::store_items(&database, &token, &[of_site("shop", 2, 3_000)], &rules).await.unwrap();
     assert_eq!(database.due_recipients().await.unwrap().len(), 2, "an item that had left is back");
 }
 
 async fn a_renamed_site_keeps_its_items_its_history_and_its_late_messages(url: String) {
     let (database, token) = open_as_leader(&url).await;
     declare(&database, &token, &[site("shop", "a")]).await;
-    database.store_run(&token, &run(500, &[], None)).await.unwrap();
+    database.store_run(&token, &run(500, &[], None), &Rules::default(), None).await.unwrap();
     let rules = Rules::from_iter([rule("new", &[Event::New])]);
-    database.store_items_with_alerts(&token, &[incoming(1)], &rules).await.unwrap();
+    Store::store_items(&database, &token, &[incoming(1)], &rules).await.unwrap();
     store_many(&database, &token, 1_200).await;
     declare(&database, &token, &[site("store", "a")]).await;
     assert_eq!(listed(&database).await, [("store".into(), State::Active)]);
-    assert_eq!(database.store_run(&token, &run(2_000, &[7], Some(RunResult::default()))).await.unwrap(), 1);
+    assert_eq!(
+        database
+            .store_run(&token, &run(2_000, &[7], Some(RunResult::default())), &Rules::default(), None)
+            .await
+            .unwrap(),
+        1
+    );
     assert!(database.due_summaries().await.unwrap().is_empty(), "its changes have the old name");
     settle(&database, &token).await;
     let outcomes = database.store_items(&token, &[incoming(1), incoming(1_201)]).await.unwrap();
@@ -188,8 +195,8 @@ async fn a_removed_site_has_no_item_on_sale_even_after_late_messages(url: String
     let later_ms = database.now_ms().await.unwrap() + 1_000;
     let rules = Rules::from_iter([rule("all", &[Event::New, Event::Gone, Event::BackInStock])]);
     let late = [of_site("shop", 1, later_ms), incoming(1_201)];
-    assert_eq!(database.store_items_with_alerts(&token, &late, &rules).await.unwrap(), [Outcome::Stored; 2]);
-    database.store_run(&token, &run(later_ms, &[], Some(RunResult::default()))).await.unwrap();
+    assert_eq!(Store::store_items(&database, &token, &late, &rules).await.unwrap(), [Outcome::Stored; 2]);
+    database.store_run(&token, &run(later_ms, &[], Some(RunResult::default())), &Rules::default(), None).await.unwrap();
     assert_eq!((on_sale(&database, "shop").await, database.counts().await.unwrap().items), (0, 1_201));
     assert!(database.due_recipients().await.unwrap().is_empty() && database.due_summaries().await.unwrap().is_empty());
     assert_eq!((listed(&database).await, database.worst_sites(&["shop"], 0, (0, 9)).await.unwrap()), (vec![], vec![]));
@@ -241,7 +248,10 @@ async fn sites_are_listed_by_name_and_the_worst_first(url: String) {
     let broken = RunResult { findings: vec![RunFinding { broken: true, text: "no item".into() }], ..works.clone() };
     let late = RunResult { next_at_ms: Some(5), ..works.clone() };
     for (site, result) in [("broken", broken.clone()), ("late", late), ("paused", broken), ("works", works)] {
-        database.store_run(&token, &RunMessage { site: site.into(), ..run(1, &[], Some(result)) }).await.unwrap();
+        database
+            .store_run(&token, &RunMessage { site: site.into(), ..run(1, &[], Some(result)) }, &Rules::default(), None)
+            .await
+            .unwrap();
     }
     let pause =
         database.edit_definitions(&token, Kind::Site, &["paused"], |it| it.set_paused(Kind::Site, "paused", true));
@@ -260,8 +270,8 @@ async fn the_items_of_many_sites_are_listed_in_order(url: String) {
     database.retire_items(&token, "site-299", &[item(101).id], 2).await.unwrap();
     for (hide_gone, second) in [(false, 101), (true, 102)] {
         let selection = ItemSelection { sort: ItemSort::Title, hide_gone, ..ItemSelection::default() };
-        let first = database.listed_items(&selection, None, Some(1)).await.unwrap();
-        let next = database.listed_items(&selection, first.next.as_deref(), Some(1)).await.unwrap();
+        let first = Store::items(&database, &selection, None, Some(1)).await.unwrap();
+        let next = Store::items(&database, &selection, first.next.as_deref(), Some(1)).await.unwrap();
         assert_eq!([&first.rows[0].stored.item.id, &next.rows[0].stored.item.id], [&item(100).id, &item(second).id]);
     }
 }

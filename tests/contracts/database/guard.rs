@@ -6,6 +6,7 @@ use symphony_model::{
     alert::{Event, Rules, Watch},
     feed::{FeedSettings, LastList, link::ListLink},
 };
+use symphony_store::Store;
 
 use super::{
     alerts::rule,
@@ -187,11 +188,10 @@ async fn filled(url: &str) -> (Database, AnyConnection) {
     let database = Database::open(url).await.unwrap();
     let leader = leader(5, 1);
     database.promote(&leader).await.unwrap();
-    database
-        .store_items_with_alerts(&leader.token, &[incoming(1)], &Rules::from_iter([rule("new", &[Event::New])]))
+    Store::store_items(&database, &leader.token, &[incoming(1)], &Rules::from_iter([rule("new", &[Event::New])]))
         .await
         .unwrap();
-    database.store_run(&leader.token, &run(1, &[], None)).await.unwrap();
+    database.store_run(&leader.token, &run(1, &[], None), &Rules::default(), None).await.unwrap();
     let watch = Watch { item_id: "a".into(), recipient: String::new(), price_below: None, back_in_stock: true };
     database.set_watch(&leader.token, &watch).await.unwrap();
     let list = FetchedFile { path: "/list".into(), sha256: "s".into(), modified_at_ms: 1, stored_at_ms: 1 };

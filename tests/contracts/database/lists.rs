@@ -8,9 +8,11 @@ use symphony_adapters::{
     unix_time::now_ms,
 };
 use symphony_model::{
+    alert::Rules,
     listing::{ItemSelection, ItemSort, ListedItem},
     run::{RunMessage, is_report},
 };
+use symphony_store::Store;
 
 use super::{assert_invalid, item, message, open_as_leader, promises};
 
@@ -46,8 +48,8 @@ async fn every_order_covers_all_sites_and_never_compares_currencies(url: String)
     }
     let by_price = ItemSelection { sort: ItemSort::PriceAsc, site: Some("two".into()), ..ItemSelection::default() };
     assert_eq!(all(&database, &by_price, 1).await, ["b", "f"]);
-    let cursor = database.listed_items(&by_price, None, Some(1)).await.unwrap().next;
-    assert_invalid(database.listed_items(&ItemSelection::default(), cursor.as_deref(), None).await);
+    let cursor = Store::items(&database, &by_price, None, Some(1)).await.unwrap().next;
+    assert_invalid(Store::items(&database, &ItemSelection::default(), cursor.as_deref(), None).await);
 }
 
 async fn gone_items_are_left_out_on_request(url: String) {
@@ -86,7 +88,7 @@ async fn a_sorted_search_continues_after_each_window(url: String) {
     database.store_items(&token, &(0..2_400).map(entry).collect::<Vec<_>>()).await.unwrap();
     let selection = ItemSelection { sort: ItemSort::Title, search: Some("xy".into()), ..ItemSelection::default() };
     let expected: Vec<_> = (0..2_400).filter(is_match).map(|number| item(number).id).collect();
-    assert!(database.listed_items(&selection, None, None).await.unwrap().rows.len() < expected.len());
+    assert!(Store::items(&database, &selection, None, None).await.unwrap().rows.len() < expected.len());
     // All prices are equal, so this order is the reverse. With ten items, a page is full and passes the window's end.
     let backwards = ItemSelection { sort: ItemSort::PriceDesc, ..selection.clone() };
     for limit in [3, 10, 50] {
@@ -151,10 +153,10 @@ async fn reports_are_listed_apart_from_other_files(url: String) {
         let content = vec![index as u8 % 5];
         let (sha256, content_type) = (hex::encode(Sha256::digest(&content)), "text/csv".into());
         let file = NewFile { path: path.into(), modified_at_ms: 1, content_type, sha256, content };
-        database.store_file_with_optional_mail(&token, &file, None).await.unwrap();
+        Store::store_file(&database, &token, &file, None).await.unwrap();
     }
     for (reports, count) in [(true, 4), (false, 5)] {
-        let rows = database.listed_files(Some(reports), None, None).await.unwrap().rows;
+        let rows = Store::files(&database, Some(reports), None, None).await.unwrap().rows;
         assert!(rows.len() == count && rows.iter().all(|(file, _)| is_report(&file.path) == reports), "{rows:?}");
     }
 }
@@ -188,14 +190,14 @@ fn offer(id: &str, site: &str, price: &str, scraped_at_ms: i64) -> Incoming {
 
 async fn leave(database: &Database, token: &Token, site: &str, id: &str) {
     let run = RunMessage { site: site.into(), started_at_ms: now_ms(), gone: vec![id.into()], result: None };
-    assert_eq!(database.store_run(token, &run).await.unwrap(), 1);
+    assert_eq!(database.store_run(token, &run, &Rules::default(), None).await.unwrap(), 1);
 }
 
 /// Returns the ids on all pages.
 async fn all(database: &Database, selection: &ItemSelection, limit: u32) -> Vec<String> {
     let (mut found, mut cursor) = (Vec::new(), None::<String>);
     loop {
-        let page = database.listed_items(selection, cursor.as_deref(), Some(limit)).await.unwrap();
+        let page = Store::items(&database, selection, cursor.as_deref(), Some(limit)).await.unwrap();
         found.extend(ids(&page.rows));
         cursor = page.next;
         if cursor.is_none() {

@@ -99,7 +99,7 @@ async fn the_prices_in_the_inbox_become_changes_and_outlive_it(url: String) {
     assert_eq!(database.delete_expired(&token, &EVERYTHING).await.unwrap().messages, 3);
     let before = database.item("00000001").await.unwrap();
     for summarized in [1, 0] {
-        assert_eq!(database.summarize_items(&token).await.unwrap(), summarized);
+        assert_eq!(database.catch_up_items(&token).await.unwrap(), summarized);
     }
     let found = database.items(&ItemQuery { search: Some("cafe".into()), ..ItemQuery::default() }).await.unwrap();
     assert_eq!(found.rows, Vec::from_iter(before));

@@ -60,7 +60,7 @@ async fn a_packed_change_is_read_as_it_was_made(url: String) {
         database.store_items(&token, &[message]).await.unwrap();
     }
     expected.leave("shop", 100);
-    database.store_run(&token, &run(100, &[1], None)).await.unwrap();
+    database.store_run(&token, &run(100, &[1], None), &Rules::default(), None).await.unwrap();
     let found: Vec<_> = all(&database).await.into_iter().map(|change| change.values).collect();
     assert_eq!(found, expected.changes.into_iter().map(|change| change.values).collect::<Vec<_>>());
 }
@@ -69,7 +69,7 @@ async fn a_packed_change_is_read_as_it_was_made(url: String) {
 async fn found(database: &Database, search: &str, [field, value]: [&str; 2]) -> Vec<String> {
     let [search, field, value] = [search, field, value].map(|text| Some(text.to_owned()));
     let page =
-        database.listed_items(&ItemSelection { search, field, value, ..ItemSelection::default() }, None, None).await;
+        Store::items(&database, &ItemSelection { search, field, value, ..ItemSelection::default() }, None, None).await;
     page.unwrap().rows.into_iter().map(|row| row.stored.item.id).collect()
 }
 

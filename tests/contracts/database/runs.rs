@@ -59,7 +59,7 @@ async fn a_routine_follows_only_a_good_run_whose_result_is_stored(url: String) {
         (run(20, &[], None), 10, false),
         (result(20, false), 20, false),
     ] {
-        database.store_run(&token, &message).await.unwrap();
+        database.store_run(&token, &message, &Rules::default(), None).await.unwrap();
         let routines = store.routines(vec![(site.clone(), previous_start_ms)]).await.unwrap();
         let found = routines.get("shop").map(|routine| (&routine.baseline.items, &routine.baseline.notes));
         assert_eq!(found, is_routine.then_some((&usual.items, &usual.notes)), "{message:?}");

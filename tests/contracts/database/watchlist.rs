@@ -313,7 +313,7 @@ async fn a_watch_and_the_alert_of_its_product_are_one_alert(url: String) {
     store.set_watch(token, &watch).await.unwrap();
     assert_eq!(store.usual_watches().await.unwrap()["shop"], watch);
 
-    database.store_run(token, &run(10, &[], None)).await.unwrap();
+    database.store_run(token, &run(10, &[], None), &Rules::default(), None).await.unwrap();
     store.store_items(token, &[priced(11, "€70")], rules).await.unwrap();
     tracked.release().await;
     assert!(mails(database, token).await.is_empty(), "the check has not ended");

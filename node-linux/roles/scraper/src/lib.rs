@@ -15,7 +15,6 @@
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
-mod compat;
 mod download;
 mod error;
 mod extract;
@@ -36,7 +35,6 @@ mod state;
 mod urls;
 
 pub use self::{
-    compat::{Wiring, run_wired},
     download::download,
     error::ScrapeError,
     leader::Leader,
