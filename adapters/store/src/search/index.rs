@@ -1,6 +1,45 @@
 //! Searching in the indexes of item texts, which consist of trigrams.
 //!
 //! Words and [amounts](is_amount) have an index each. A text that looks like an amount may be in either.
+//!
+//! For example, a user searches for `kettle 49.90` among the items whose field `colour` is `red`. The SQL below has the
+//! values in place of their parameters. [`matching`] gives the conditions that decide whether an item matches. For
+//! PostgreSQL, they are:
+//!
+//! ```sql
+//! search_text LIKE '%kettle%' ESCAPE '\'
+//! search_text LIKE '%49.90%' ESCAPE '\'
+//! fields ? 'colour' AND COALESCE(fields -> 'colour' ->> 'amount', fields ->> 'colour') = 'red'
+//! ```
+//!
+//! [`condition`] adds one that only makes the database use the indexes. It may let too many items pass, but never too
+//! few. `49.90` looks like an amount, so it is looked up in both indexes:
+//!
+//! ```sql
+//! id = ANY (ARRAY((
+//!     SELECT id FROM item_texts WHERE true
+//!         AND words LIKE '%kettle%' ESCAPE '\'
+//!         AND names ? 'colour' AND words LIKE E'%\nred\n%' ESCAPE '\'
+//!         AND words LIKE '%49.90%' ESCAPE '\'
+//!     UNION ALL
+//!     SELECT id FROM items WHERE split_part(search_text, E'\x0b\x0c\x0b', 2) LIKE '%49.90%' ESCAPE '\'
+//! )))
+//! ```
+//!
+//! Each further amount adds such a union, joined by `INTERSECT`. If the [`Estimate`] finds `kettle` common, its line is
+//! left out. For SQLite, the condition is this, where `\n` stands for a line break:
+//!
+//! ```sql
+//! number IN (
+//!     SELECT rowid FROM items_text_words WHERE items_text_words MATCH 'search_text : "49.90"'
+//!     UNION
+//!     SELECT rowid FROM items_text_amounts WHERE items_text_amounts MATCH 'amounts : "49.90"'
+//!     INTERSECT
+//!     SELECT rowid FROM items_text_words
+//!         WHERE items_text_words MATCH 'search_text : "kettle" AND search_text : "red" AND names : "\ncolour\n"'
+//!     ORDER BY 1
+//! )
+//! ```
 
 use symphony_model::text::is_amount;
 use symphony_protocols::sql::DatabaseError;
@@ -164,4 +203,45 @@ fn numbers(values: &mut Values, filter: &Filter) -> Result<String, DatabaseError
         parts.push(select("words", plain.join(" AND "))?);
     }
     Ok(parts.join(" INTERSECT ") + " ORDER BY 1")
+}
+
+#[cfg(test)]
+mod tests {
+    use symphony_protocols::sql::Connector;
+
+    use super::*;
+
+    fn red_kettle() -> Filter {
+        let words = vec!["kettle".into(), "49.90".into()];
+        Filter { words, site: None, field: Some("colour".into()), value: Some("red".into()) }
+    }
+
+    #[test]
+    fn each_word_and_the_field_are_checked_on_the_item() {
+        let postgres = Dialect::new(&Connector::new("postgres://symphony@localhost/symphony", None).unwrap());
+        let expected = [
+            r"search_text LIKE $1 ESCAPE '\'",
+            r"search_text LIKE $2 ESCAPE '\'",
+            "fields ? $3 AND COALESCE(fields -> $3 ->> 'amount', fields ->> $3) = $4",
+        ];
+        assert_eq!(matching(&mut Values::default(), postgres, &red_kettle()).unwrap(), expected);
+    }
+
+    #[test]
+    fn postgres_looks_up_an_amount_in_both_indexes() {
+        let expected = concat!(
+            r"id = ANY (ARRAY((SELECT id FROM item_texts WHERE true AND words LIKE $1 ESCAPE '\' ",
+            r"AND names ? $3 AND words LIKE $4 ESCAPE '\' AND words LIKE $2 ESCAPE '\' UNION ALL ",
+            r"SELECT id FROM items WHERE split_part(search_text, E'\x0b\x0c\x0b', 2) LIKE $2 ESCAPE '\')))",
+        );
+        assert_eq!(condition(&TextIndex::Trigram, &mut Values::default(), &red_kettle(), &[]).unwrap(), expected);
+    }
+
+    #[test]
+    fn sqlite_looks_up_an_amount_in_both_indexes() {
+        let expected = "number IN (SELECT rowid FROM items_text_words WHERE items_text_words MATCH $1 \
+            UNION SELECT rowid FROM items_text_amounts WHERE items_text_amounts MATCH $2 \
+            INTERSECT SELECT rowid FROM items_text_words WHERE items_text_words MATCH $3 ORDER BY 1)";
+        assert_eq!(condition(&TextIndex::Fts5, &mut Values::default(), &red_kettle(), &[]).unwrap(), expected);
+    }
 }
