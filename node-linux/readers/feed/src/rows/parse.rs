@@ -411,6 +411,7 @@ impl Layout {
     /// Passes the fields `availability` and `stock` of a row to `add`.
     fn read_stock<'r>(&self, row: &Row, mut add: impl FnMut(&'r str, Field<'r>)) -> Result<(), CellProblem> {
         let decimal = self.numbers.0.get(STOCK_FIELD).and_then(|column| column.decimal);
+        let separators = stock::DecimalSeparators { prices: self.prices.separator(), column: decimal };
         // The availability, which may be a flag such as "no", is read last, because it overrules what the count says.
         for role in [ColumnRole::Stock, ColumnRole::Availability] {
             let Some((column, cell)) = self.cell_with_column(row, role) else { continue };
@@ -419,7 +420,7 @@ impl Layout {
             }
             let day = self.serial_day(column, cell);
             let cell = day.as_ref().unwrap_or(cell);
-            let (mut stock, mut detail) = stock::read(cell, self.prices.separator(), decimal);
+            let stock::ParsedStock { mut stock, mut detail } = stock::read(cell, separators);
             let is_offered = stock.map_or_else(|| !date::find_all(&cell.text).is_empty(), |it| it == Stock::InStock);
             if is_offered && stock::names_later_day(&cell.text, &self.calendar) {
                 stock = Some(Stock::Preorder);

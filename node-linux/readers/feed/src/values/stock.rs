@@ -1,4 +1,26 @@
 //! Reads the stock in a cell, such as `12 pcs`, `>5`, `yes` or `in 3 weeks`.
+//!
+//! [`read`] returns the stock, and a *detail*: what the cell says beyond that.
+//!
+//! | cell | stock | detail |
+//! |---|---|---|
+//! | `12 pcs` | in stock | the number 12 |
+//! | `0` | out of stock | the number 0 |
+//! | `yes` | in stock | none |
+//! | `>5` | in stock | the text |
+//! | `0-5` | unknown | the text |
+//! | `in 3 weeks` | preorder | the text |
+//!
+//! Some programs write twelve pieces as `12,000`, and others mean twelve thousand. Such a cell is in stock either way.
+//! Its detail depends on two [decimal separators](DecimalSeparators):
+//!
+//! | cell | separator of the prices | of the stock column | detail |
+//! |---|---|---|---|
+//! | `12,000` | comma | unknown | the number 12 |
+//! | `12,000` | point | unknown | the number 12000 |
+//! | `12,000` | point | comma | the number 12 |
+//! | `12,000` | unknown | comma | the text, because the prices leave two whole numbers possible |
+//! | `12,500` | comma | point | the text, because 12.5 is no whole number |
 
 use serde_json::Value;
 use symphony_model::{
@@ -52,6 +74,55 @@ const FROM: &str = "from on in ab a des desde dal vanaf od с з eta expected vo
 const LATER: &str = "q1 q2 q3 q4 next nachste* prochain* spring summer autumn fruhjahr sommer herbst winter tomorrow morgen \
                      demain monday tuesday wednesday thursday friday montag dienstag mittwoch donnerstag freitag";
 
+/// What a cell says about the stock.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct ParsedStock {
+    /// None if the cell leaves the stock open, or is not understood.
+    pub(crate) stock: Option<Stock>,
+    /// The number of pieces, or else the cell's text. None if the cell says no more than `stock`.
+    pub(crate) detail: Option<Value>,
+}
+
+/// The decimal separators with which a number of pieces is read. Each is none while it is unknown.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct DecimalSeparators {
+    /// The separator of the list's prices. It decides *whether* a cell is a number of pieces. A cell that gives no
+    /// single whole number with it stays a text, as released programs expect.
+    pub(crate) prices: Option<Separator>,
+    /// The separator of the stock column. It decides *which* number the cell is. While it is unknown, the separator of
+    /// the prices decides that too.
+    pub(crate) column: Option<Separator>,
+}
+
+/// What a bound says about the number of pieces.
+#[derive(Clone, Copy)]
+enum StockBound {
+    /// As in `>0`, `10+` or `1-5`. An upper bound such as `<5` counts as well.
+    AboveZero,
+    /// As in `<1`.
+    Zero,
+    /// Both 0 and more pieces, as in `0-5`.
+    Open,
+}
+
+impl DecimalSeparators {
+    /// Returns the number of pieces; none if the cell stays a text.
+    fn pieces(self, amount: &Amount) -> Option<i64> {
+        let by_prices = amount.whole(self.prices)?;
+        if self.column.is_some() { amount.whole(self.column) } else { Some(by_prices) }
+    }
+}
+
+impl StockBound {
+    fn stock(self) -> Option<Stock> {
+        match self {
+            Self::AboveZero => Some(Stock::InStock),
+            Self::Zero => Some(Stock::OutOfStock),
+            Self::Open => None,
+        }
+    }
+}
+
 /// Returns whether a text says that goods are available from a later day. A day without a year counts as a later one.
 pub(crate) fn names_later_day(text: &str, calendar: &Calendar) -> bool {
     // Most cells are a number or one word.
@@ -87,31 +158,20 @@ pub(crate) fn is_question(heading: &str) -> bool {
         || heading.get(..3).is_some_and(|start| is_in("is_ is-", &start.to_lowercase().replace(' ', "_")))
 }
 
-/// Returns the stock in a cell, and what the cell says beyond that: a number of pieces, or its text.
-///
-/// `prices` and `column` are the decimal separators of the list's prices and of the cell's own column.
-pub(crate) fn read(
-    cell: &Cell,
-    prices: Option<Separator>,
-    column: Option<Separator>,
-) -> (Option<Stock>, Option<Value>) {
+/// Returns what a cell says about the stock. The tables at the top of this file have examples.
+pub(crate) fn read(cell: &Cell, separators: DecimalSeparators) -> ParsedStock {
     let text = cell.text.strip_prefix('\'').unwrap_or(&cell.text);
     let negative = without_minus(text);
     let digits = negative.unwrap_or(text);
     if let Some(amount) = if cell.is_number { Amount::from_number(digits) } else { count(digits) } {
-        // Some programs write twelve pieces as `12,000`. The separator of the prices decides whether such a cell counts as a
-        // number at all: if the list has none, it stays a text, as released programs expect.
-        let by_prices = amount.whole(prices);
-        // Which number it is follows from the column's own separator. While that is unknown, the prices' stands in.
-        let pieces = by_prices.and_then(|pieces| column.map_or(Some(pieces), |column| amount.whole(Some(column))));
-        let pieces = pieces.map(|pieces| if negative.is_some() { -pieces } else { pieces });
+        let pieces = separators.pieces(&amount).map(|pieces| if negative.is_some() { -pieces } else { pieces });
         let stock = if negative.is_some() || amount.approximate() == 0.0 { Stock::OutOfStock } else { Stock::InStock };
-        return (Some(stock), Some(pieces.map_or_else(|| text.into(), Value::from)));
+        return ParsedStock { stock: Some(stock), detail: Some(pieces.map_or_else(|| text.into(), Value::from)) };
     }
 
     let folded = fold(text);
-    if let Some(stock) = parse_bound(&folded) {
-        return (stock, Some(text.into()));
+    if let Some(bound) = parse_bound(&folded) {
+        return ParsedStock { stock: bound.stock(), detail: Some(text.into()) };
     }
 
     // "In stock, ships in 5 days" is in stock.
@@ -120,12 +180,12 @@ pub(crate) fn read(
     let is_later = || is_delayed(&folded) && !is_there();
     match Stock::from_value(&text.into()) {
         Some(Stock::InStock) | None if is_later() || ON_ORDER.occur_in(&folded) => {
-            (Some(Stock::Preorder), Some(text.into()))
+            ParsedStock { stock: Some(Stock::Preorder), detail: Some(text.into()) }
         }
-        Some(stock) => (Some(stock), None),
-        None if is_in(YES, &folded) => (Some(Stock::InStock), None),
-        None if is_in(NO, &folded) => (Some(Stock::OutOfStock), None),
-        None => (None, Some(text.into())),
+        Some(stock) => ParsedStock { stock: Some(stock), detail: None },
+        None if is_in(YES, &folded) => ParsedStock { stock: Some(Stock::InStock), detail: None },
+        None if is_in(NO, &folded) => ParsedStock { stock: Some(Stock::OutOfStock), detail: None },
+        None => ParsedStock { stock: None, detail: Some(text.into()) },
     }
 }
 
@@ -159,22 +219,21 @@ fn count(text: &str) -> Option<Amount> {
     Amount::from_text(split_unit(text)?.0)
 }
 
-/// Reads a bound such as ">0", "<1", "10+" or "1-5". Returns none if the text is no bound. Returns `Some(None)` if the
-/// bound allows both 0 and more pieces, as "0-5" does.
-fn parse_bound(text: &str) -> Option<Option<Stock>> {
+/// Reads a bound such as ">0", "<1", "10+" or "1-5". Returns none if the text is no bound.
+fn parse_bound(text: &str) -> Option<StockBound> {
     let value = |rest: &str| count(rest.trim()).map(|amount| amount.approximate());
     let after = |signs: &[&str]| value(signs.iter().find_map(|sign| text.strip_prefix(sign))?);
     let range =
         || text.split_once(['-', '–']).filter(|(_, most)| value(most).is_some()).and_then(|(least, _)| value(least));
-    let stock_if = |is_in| Some(if is_in { Stock::InStock } else { Stock::OutOfStock });
+    let upper_bound = |allows_pieces| if allows_pieces { StockBound::AboveZero } else { StockBound::Zero };
     if let Some(least) = after(&[">=", "=>", "≥"]).or_else(|| value(text.strip_suffix('+')?)).or_else(range) {
-        Some((least > 0.0).then_some(Stock::InStock))
+        Some(if least > 0.0 { StockBound::AboveZero } else { StockBound::Open })
     } else if after(&[">", "+"]).or_else(|| value(MORE.strip(text)?)).is_some() {
-        Some(stock_if(true))
+        Some(StockBound::AboveZero)
     } else if let Some(most) = after(&["<=", "=<", "≤", "="]) {
-        Some(stock_if(most > 0.0))
+        Some(upper_bound(most > 0.0))
     } else {
-        after(&["<"]).or_else(|| value(LESS.strip(text)?)).map(|limit| stock_if(limit > 1.0))
+        after(&["<"]).or_else(|| value(LESS.strip(text)?)).map(|limit| upper_bound(limit > 1.0))
     }
 }
 
@@ -184,4 +243,44 @@ fn is_delayed(text: &str) -> bool {
     // "3 weeks" and "KW 12" are waits. A text that begins with another such word, as in "Week 12.05", may be any date.
     let counts_weeks = WEEKS.find(text).is_some_and(|(before, _)| !before.is_empty() || text.starts_with("kw"));
     counts_weeks || (DAYS.occur_in(text) && number.is_some_and(|days| days > PROMPT_DAYS_MAX))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use symphony_model::number::Separator::{Comma, Point};
+
+    use super::*;
+
+    #[test]
+    fn a_cell_gives_a_stock_and_a_detail() {
+        for (text, stock, detail) in [
+            ("12 pcs", Some(Stock::InStock), Some(json!(12))),
+            ("0", Some(Stock::OutOfStock), Some(json!(0))),
+            ("yes", Some(Stock::InStock), None),
+            (">5", Some(Stock::InStock), Some(json!(">5"))),
+            ("<5", Some(Stock::InStock), Some(json!("<5"))),
+            ("<1", Some(Stock::OutOfStock), Some(json!("<1"))),
+            ("0-5", None, Some(json!("0-5"))),
+            ("in 3 weeks", Some(Stock::Preorder), Some(json!("in 3 weeks"))),
+        ] {
+            let parsed = read(&Cell::from_text(text), DecimalSeparators::default());
+            assert_eq!(parsed, ParsedStock { stock, detail }, "{text}");
+        }
+    }
+
+    #[test]
+    fn the_prices_decide_whether_a_cell_is_a_number_and_its_column_decides_which() {
+        for (text, prices, column, detail) in [
+            ("12,000", Some(Comma), None, json!(12)),
+            ("12,000", Some(Point), None, json!(12_000)),
+            ("12,000", Some(Point), Some(Comma), json!(12)),
+            ("12,000", None, Some(Comma), json!("12,000")),
+            ("12,500", Some(Comma), Some(Point), json!("12,500")),
+        ] {
+            let separators = DecimalSeparators { prices, column };
+            let expected = ParsedStock { stock: Some(Stock::InStock), detail: Some(detail) };
+            assert_eq!(read(&Cell::from_text(text), separators), expected, "{text} {separators:?}");
+        }
+    }
 }

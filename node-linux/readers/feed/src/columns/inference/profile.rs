@@ -121,7 +121,7 @@ impl<'r> Profile<'r> {
     }
 
     pub(super) fn has_stock(&self) -> bool {
-        self.most(|cell| stock::read(cell, None, None).0.is_some())
+        self.most(|cell| stock::read(cell, stock::DecimalSeparators::default()).stock.is_some())
     }
 
     /// Returns whether the cells are amounts, and neither all 0 nor the numbers of the rows.
