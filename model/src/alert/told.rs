@@ -295,6 +295,18 @@ mod tests {
     }
 
     #[test]
+    fn the_stored_form_of_news_stays_the_same() {
+        let news = fall(7, "shop", "€199", [0, 10]);
+        let stored = concat!(
+            r#"{"change_id":7,"subject":"shop.example/table? table","#,
+            r#""outcome":"{\"offer\":[199000000,\"EUR\"],\"stock\":\"in_stock\"}","#,
+            r#""site":"shop","item_id":"shop-1","after_ms":0,"at_ms":10,"#,
+            r#""offer":{"price":{"amount":"199","currency":"EUR"},"stock":"in_stock","is_return":false,"is_target":false}}"#,
+        );
+        assert_eq!(serde_json::to_string(&news).unwrap(), stored);
+    }
+
+    #[test]
     fn sizes_with_one_title_and_page_are_told_apart() {
         let news = [(1, "small"), (2, "medium"), (3, "small")].map(|(id, size)| {
             let mut change = falling_change(id, "list", "€249", [id - 1, id]);
