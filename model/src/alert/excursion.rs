@@ -141,7 +141,7 @@ mod tests {
     use crate::{
         alert::{
             NumberLimit,
-            told::{News, share},
+            told::{PendingNews, share, tests::push_searched},
         },
         change::{Change, ChangeKind, ChangedValues},
         item::Item,
@@ -167,15 +167,13 @@ mod tests {
             let change = Change { id, kind, item_id: "a".into(), site: "s".into(), at_ms, stored_at_ms: 0, values };
 
             if limit.is_crossed_by(&change.values) {
-                let mut news = News::new(&change, &[limit.event()]);
-                news.add_limits(&change, std::slice::from_ref(&limit));
-                news.add_history(&history);
-                all.push(news);
+                let pending = PendingNews::new(&change, &[limit.event()], std::slice::from_ref(&limit), None);
+                push_searched(&mut all, pending, &history);
             }
             history.insert(0, change);
             last = Some(item);
         }
-        share(&all, &[vec![]])[0].news.iter().map(|place| all[*place].change_id).collect()
+        share(&all, &[vec![]])[0].news.iter().map(|place| all[*place].news().change_id).collect()
     }
 
     #[test]

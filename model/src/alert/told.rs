@@ -10,6 +10,24 @@
 //! about a sensor's reading meets only the first two.
 //!
 //! Webhooks get all alerts.
+//!
+//! For example, a person has the target €200 for a table, and its price changes six times:
+//!
+//! | change | price | alert |
+//! |---|---|---|
+//! | 1 | €249 → €199 | told, and stored as [`News`] |
+//! | 2 | €199 → €205 | none |
+//! | 3 | €205 → €199 | left out: since change 1, the price has stayed less than 5 % above €199 |
+//! | 4 | €199 → €249 | none |
+//! | 5 | €249 → €205 | none |
+//! | 6 | €205 → €199 | told: the price has been €249 since change 1 |
+//!
+//! The changes 3 and 6 look the same. Only the item's history tells them apart, so change 6 takes these steps:
+//!
+//! 1. [`PendingNews::new`] takes all that the alert says.
+//! 2. [`PendingNews::search_history`] finds that it may repeat the news of change 1, and returns a [`HistorySearch`].
+//! 3. [`HistorySearch::add_page`] takes the changes 5 to 1, and needs no further page.
+//! 4. [`share`] finds that the person lacks the news. The store then writes [`PendingNews::news`] to the database.
 
 mod offer_news;
 
@@ -19,8 +37,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use url::Url;
 
-use self::offer_news::OfferNews;
 pub use self::offer_news::may_repeat;
+use self::offer_news::{EarlierPrice, OfferNews};
 use super::{Event, NumberLimit, Recipients, excursion::Excursion};
 use crate::{
     change::{Change, ChangeKind},
@@ -54,12 +72,29 @@ pub struct News {
     /// The limits that the change has crossed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     limits: Vec<NumberLimit>,
-    /// The excursion beyond each of these limits.
-    #[serde(skip)]
-    excursions: Vec<Excursion>,
+}
+
+/// The news of an alert that is not told yet, and what decides whether it repeats other news. Only its [`News`] is stored.
+#[derive(Clone, Debug)]
+pub struct PendingNews {
+    news: News,
+    /// Whether the item was known before, and the events of the alert [may repeat](may_repeat) other news.
+    may_repeat_offer: bool,
     /// Whether crossed limits are the only events of the alert.
-    #[serde(skip)]
     is_only_about_limits: bool,
+    /// The price before the change, and before each change that a [`HistorySearch`] has added.
+    earlier_prices: Vec<EarlierPrice>,
+    /// The excursion beyond each of the crossed limits, as far as a [`HistorySearch`] has followed it.
+    excursions: Vec<Excursion>,
+}
+
+/// A search backwards through the history of an item, which needs another page of changes.
+///
+/// A search may be dropped early. Its [`PendingNews`] is then judged by the pages so far.
+#[derive(Debug)]
+#[must_use]
+pub struct HistorySearch<'a> {
+    pending: &'a mut PendingNews,
 }
 
 /// Some of the receivers of a bundle, and the news that they lack.
@@ -71,11 +106,16 @@ pub struct Share {
     pub news: Vec<usize>,
 }
 
-impl News {
+impl PendingNews {
     /// Returns the news of a change that is reported for these events.
-    pub fn new(change: &Change, events: &[Event]) -> Self {
-        let Change { id, item_id, site, at_ms, values, .. } = change;
-        Self {
+    ///
+    /// `limits` are those of the alert's rules, crossed or not. `cause` is the item's own change, if `change` is that of a
+    /// tracked product.
+    pub fn new(change: &Change, events: &[Event], limits: &[NumberLimit], cause: Option<&Change>) -> Self {
+        let Change { id, kind, item_id, site, at_ms, values, .. } = change;
+        let limits: Vec<_> = limits.iter().filter(|limit| limit.is_crossed_by(values)).cloned().collect();
+        let excursions = limits.iter().map(|limit| Excursion::new(limit.clone(), change)).collect();
+        let news = News {
             change_id: *id,
             subject: subject(item_id, &values.url, &values.title),
             outcome: outcome(change).to_string(),
@@ -84,44 +124,43 @@ impl News {
             after_ms: values.old_at_ms,
             at_ms: *at_ms,
             offer: OfferNews::new(change, events),
-            limits: Vec::new(),
-            excursions: Vec::new(),
+            limits,
+        };
+
+        let mut pending = Self {
+            news,
+            may_repeat_offer: *kind != ChangeKind::New && may_repeat(events),
             is_only_about_limits: events.iter().all(|event| matches!(event, Event::Above | Event::Below)),
+            earlier_prices: Vec::from_iter(EarlierPrice::before(change)),
+            excursions,
+        };
+        if let Some(cause) = cause {
+            pending.add_cause(cause);
         }
+        pending
     }
 
-    /// Notes which of the `limits` of the alert's rules the change has crossed.
-    pub fn add_limits(&mut self, change: &Change, limits: &[NumberLimit]) {
-        self.limits = limits.iter().filter(|limit| limit.is_crossed_by(&change.values)).cloned().collect();
-        self.excursions = self.limits.iter().map(|limit| Excursion::new(limit.clone(), change)).collect();
+    /// Returns the part that is stored once a person has been told.
+    pub fn news(&self) -> &News {
+        &self.news
     }
 
-    /// Returns whether this news may repeat `told`, so that only the item's history can decide.
-    pub fn needs_history(&self, told: &Self) -> bool {
+    /// Begins a search if this news may repeat one of the `others`, so that only the item's history can decide.
+    pub fn search_history(&mut self, others: &[News]) -> Option<HistorySearch<'_>> {
+        others.iter().any(|other| self.needs_history(other)).then_some(HistorySearch { pending: self })
+    }
+
+    fn needs_history(&self, told: &News) -> bool {
+        let news = &self.news;
         let shares_limit =
-            self.is_later_news_of_item(told) && self.limits.iter().any(|limit| told.limits.contains(limit));
+            news.is_later_news_of_item(told) && news.limits.iter().any(|limit| told.limits.contains(limit));
         self.repeats_offer(told) || (self.is_only_about_limits && shares_limit)
     }
 
-    /// Adds a page of the item's earlier changes, the latest first. Each page must precede the pages added so far.
-    pub fn add_history(&mut self, changes: &[Change]) {
-        if let Some(offer) = &mut self.offer {
-            offer.add_history(changes);
-        }
-        for excursion in &mut self.excursions {
-            changes.iter().for_each(|change| excursion.add_earlier(change));
-        }
-    }
-
-    /// Returns whether the history so far leaves open if a crossed limit is a new event.
-    pub fn needs_more_history(&self) -> bool {
-        self.excursions.iter().any(Excursion::is_undecided)
-    }
-
     /// Returns whether a person who has had the `told` news can do without this news.
-    fn is_known_from(&self, told: &[&Self]) -> bool {
-        let of_subject = || told.iter().filter(|told| self.is_about_same_thing(told));
-        if of_subject().any(|told| told.is_same_event(self)) || self.only_wobbles(told) {
+    fn is_known_from(&self, told: &[&News]) -> bool {
+        let of_subject = || told.iter().filter(|told| self.news.is_about_same_thing(told));
+        if of_subject().any(|told| told.is_same_event(&self.news)) || self.only_wobbles(told) {
             return true;
         }
 
@@ -130,15 +169,34 @@ impl News {
     }
 
     /// Returns whether the change has only crossed limits, and each crossing continues an excursion that was `told`.
-    fn only_wobbles(&self, told: &[&Self]) -> bool {
+    fn only_wobbles(&self, told: &[&News]) -> bool {
         let is_told = |excursion: &Excursion| {
-            let mut of_limit =
-                told.iter().filter(|told| self.is_later_news_of_item(told) && told.limits.contains(excursion.limit()));
+            let mut of_limit = told
+                .iter()
+                .filter(|told| self.news.is_later_news_of_item(told) && told.limits.contains(excursion.limit()));
             of_limit.any(|told| excursion.includes(told.change_id))
         };
         self.is_only_about_limits && !self.excursions.is_empty() && self.excursions.iter().all(is_told)
     }
+}
 
+impl HistorySearch<'_> {
+    /// Adds the next page of the item's earlier changes, the latest first.
+    ///
+    /// Returns the search if it needs the page before, because it is still open whether a crossed limit is a new event.
+    /// Prices need only the first page.
+    pub fn add_page(self, changes: &[Change]) -> Option<Self> {
+        let PendingNews { earlier_prices, excursions, .. } = &mut *self.pending;
+        earlier_prices.extend(changes.iter().filter_map(EarlierPrice::before));
+        for excursion in excursions.iter_mut() {
+            changes.iter().for_each(|change| excursion.add_earlier(change));
+        }
+
+        excursions.iter().any(Excursion::is_undecided).then_some(self)
+    }
+}
+
+impl News {
     fn is_later_news_of_item(&self, other: &Self) -> bool {
         self.item_id == other.item_id && self.change_id > other.change_id
     }
@@ -196,18 +254,18 @@ pub fn subject(item_id: &str, url: &str, title: &str) -> String {
     page.map_or_else(|| item_id.to_owned(), |url| page_url::key(&url) + " " + &fold(title))
 }
 
-/// Returns who gets which `news`. `told` has for each receiver the news that it has had.
+/// Returns who gets which of the `pending` news. `told` has for each receiver the news that it has had.
 ///
 /// Receivers who lack the same news share a mail. A receiver who lacks none is left out.
-pub fn share(news: &[News], told: &[Vec<&News>]) -> Vec<Share> {
+pub fn share(pending: &[PendingNews], told: &[Vec<&News>]) -> Vec<Share> {
     let mut shares: Vec<Share> = Vec::new();
     for (receiver, told) in told.iter().enumerate() {
         let mut known = told.clone();
         let mut fresh = Vec::new();
-        for (place, news) in news.iter().enumerate() {
-            if !news.is_known_from(&known) {
+        for (place, pending) in pending.iter().enumerate() {
+            if !pending.is_known_from(&known) {
                 // Later news of this bundle may repeat this one.
-                known.push(news);
+                known.push(&pending.news);
                 fresh.push(place);
             }
         }
@@ -247,7 +305,7 @@ fn outcome(change: &Change) -> Value {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
     use crate::{
         change::{ChangedValues, FieldChange},
@@ -255,8 +313,17 @@ mod tests {
     };
 
     /// Returns the news that a site has seen €249 on one day, and another price on a later one.
-    fn fall(id: i64, site: &str, price: &str, times_ms: [i64; 2]) -> News {
-        News::new(&falling_change(id, site, price, times_ms), &[Event::AnyFall])
+    fn fall(id: i64, site: &str, price: &str, times_ms: [i64; 2]) -> PendingNews {
+        PendingNews::new(&falling_change(id, site, price, times_ms), &[Event::AnyFall], &[], None)
+    }
+
+    /// Adds news to a bundle, after a search in the item's `history` if the bundle makes that necessary.
+    pub(in crate::alert) fn push_searched(bundle: &mut Vec<PendingNews>, mut pending: PendingNews, history: &[Change]) {
+        let others: Vec<_> = bundle.iter().map(|other| other.news().clone()).collect();
+        if let Some(search) = pending.search_history(&others) {
+            search.add_page(history);
+        }
+        bundle.push(pending);
     }
 
     pub(super) fn falling_change(id: i64, site: &str, price: &str, [old_at_ms, at_ms]: [i64; 2]) -> Change {
@@ -296,14 +363,33 @@ mod tests {
 
     #[test]
     fn the_stored_form_of_news_stays_the_same() {
-        let news = fall(7, "shop", "€199", [0, 10]);
+        let pending = fall(7, "shop", "€199", [0, 10]);
         let stored = concat!(
             r#"{"change_id":7,"subject":"shop.example/table? table","#,
             r#""outcome":"{\"offer\":[199000000,\"EUR\"],\"stock\":\"in_stock\"}","#,
             r#""site":"shop","item_id":"shop-1","after_ms":0,"at_ms":10,"#,
             r#""offer":{"price":{"amount":"199","currency":"EUR"},"stock":"in_stock","is_return":false,"is_target":false}}"#,
         );
-        assert_eq!(serde_json::to_string(&news).unwrap(), stored);
+        assert_eq!(serde_json::to_string(pending.news()).unwrap(), stored);
+    }
+
+    #[test]
+    fn only_the_history_tells_a_repeated_price_from_a_new_sale() {
+        let prices = ["€249", "€199", "€205", "€199", "€249", "€205", "€199"];
+        let mut history = Vec::new();
+        let mut bundle = Vec::new();
+        for (id, (old, new)) in (1..).zip(prices.iter().zip(&prices[1..])) {
+            let mut change = falling_change(id, "shop", new, [id - 1, id]);
+            change.values.old_price = old.parse().ok();
+            if *new == "€199" {
+                push_searched(&mut bundle, PendingNews::new(&change, &[Event::Target], &[], None), &history);
+            }
+            history.insert(0, change);
+        }
+
+        let shares = share(&bundle, &[vec![]]);
+        let told_ids: Vec<_> = shares[0].news.iter().map(|index| bundle[*index].news().change_id).collect();
+        assert_eq!(told_ids, [1, 6]);
     }
 
     #[test]
@@ -313,7 +399,7 @@ mod tests {
             change.item_id = size.into();
             change.values.old_stock = Some(Stock::OutOfStock);
             change.values.stock = Some(Stock::InStock);
-            News::new(&change, &[Event::BackInStock])
+            PendingNews::new(&change, &[Event::BackInStock], &[], None)
         });
         assert_eq!(share(&news, &[vec![]])[0].news, [0, 1]);
     }
@@ -321,15 +407,17 @@ mod tests {
     #[test]
     fn a_fall_is_one_event_for_all_sites_and_the_next_sale_is_another() {
         let told = fall(1, "product", "€199", [0, 10]);
+        let mut other_variant = told.clone();
+        other_variant.news.subject = "another variant".into();
         for (news, is_same) in [
             (told.clone(), true),
             (fall(2, "shop", "€199.00", [3, 17]), true),
             (fall(2, "shop", "€189", [3, 17]), false),
             (fall(2, "shop", "€199", [12, 17]), false),
             (fall(2, "product", "€199", [3, 17]), false),
-            (News { subject: "another variant".into(), ..told.clone() }, false),
+            (other_variant, false),
         ] {
-            assert_eq!(share(std::slice::from_ref(&news), &[vec![&told]]).is_empty(), is_same, "{news:?}");
+            assert_eq!(share(std::slice::from_ref(&news), &[vec![told.news()]]).is_empty(), is_same, "{news:?}");
         }
     }
 
@@ -337,7 +425,7 @@ mod tests {
     fn each_receiver_gets_only_the_news_that_it_lacks() {
         let news =
             [fall(1, "product", "€199", [0, 10]), fall(2, "shop", "€199", [0, 11]), fall(3, "shop", "€9", [11, 12])];
-        let told = [vec![], vec![&news[1]], vec![&news[0], &news[2]], vec![]];
+        let told = [vec![], vec![news[1].news()], vec![news[0].news(), news[2].news()], vec![]];
         let expected = [Share { receivers: vec![0, 3], news: vec![0, 2] }, Share { receivers: vec![1], news: vec![2] }];
         assert_eq!(share(&news, &told), expected);
     }

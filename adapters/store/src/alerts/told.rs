@@ -11,7 +11,7 @@ use serde::Deserialize;
 use symphony_model::{
     alert::{
         Alert, Recipients,
-        told::{self, News},
+        told::{self, HistorySearch, News, PendingNews},
     },
     change::{Change, ChangeSummary},
 };
@@ -79,19 +79,19 @@ pub(super) async fn tell(
     causes: &HashMap<i64, Change>,
 ) -> Result<Vec<UntoldChanges>, DatabaseError> {
     let receivers: Vec<_> = recipients.receivers(usual).iter().map(|receiver| short_hash(receiver)).collect();
-    let mut news: Vec<_> = alerts.iter().map(|alert| news_of(alert, recipients, causes)).collect();
+    let mut pending: Vec<_> = alerts.iter().map(|alert| pending_news(alert, recipients, causes)).collect();
 
-    let subjects = value::keys(news.iter().map(|news| short_hash(&news.subject)))?;
+    let subjects = value::keys(pending.iter().map(|pending| short_hash(&pending.news().subject)))?;
     let rows: Vec<ToldRow> = write.session.run(SELECT, &[&subjects]).await?.all()?;
-    add_histories(write, &mut news, alerts, &rows).await?;
+    search_histories(write, &mut pending, alerts, &rows).await?;
 
     let told_by_receiver: Vec<_> = receivers.iter().map(|receiver| told_to(receiver, &rows)).collect();
-    let shares = told::share(&news, &told_by_receiver);
+    let shares = told::share(&pending, &told_by_receiver);
 
     let mut new_rows = Vec::new();
     let mut mails = Vec::new();
     for share in shares {
-        for news in pick(&news, &share.news) {
+        for news in pick(&pending, &share.news).map(PendingNews::news) {
             for receiver in pick(&receivers, &share.receivers) {
                 new_rows.push(NewRow {
                     subject: short_hash(&news.subject),
@@ -117,13 +117,8 @@ pub(super) async fn tell(
     Ok(mails)
 }
 
-fn news_of(alert: &Alert, recipients: &Recipients, causes: &HashMap<i64, Change>) -> News {
-    let mut news = News::new(&alert.change, &alert.events);
-    news.add_limits(&alert.change, &recipients.limits);
-    if let Some(cause) = causes.get(&news.change_id) {
-        news.add_cause(cause);
-    }
-    news
+fn pending_news(alert: &Alert, recipients: &Recipients, causes: &HashMap<i64, Change>) -> PendingNews {
+    PendingNews::new(&alert.change, &alert.events, &recipients.limits, causes.get(&alert.change.id))
 }
 
 /// Returns the news that the receiver with this hash has had.
@@ -131,31 +126,32 @@ fn told_to<'a>(receiver: &str, rows: &'a [ToldRow]) -> Vec<&'a News> {
     rows.iter().filter(|row| row.receiver == receiver).map(|row| &row.news).collect()
 }
 
-/// Adds the item's history to each of the `news` that seems to repeat told news, or other news of this bundle. Few do, so
-/// most need no statement.
-async fn add_histories(
+/// Searches the item's history for each of the `pending` news that seems to repeat told news, or other news of this bundle.
+/// Few do, so most need no statement.
+async fn search_histories(
     write: &mut Write,
-    news: &mut [News],
+    pending: &mut [PendingNews],
     alerts: &[Alert],
     rows: &[ToldRow],
 ) -> Result<(), DatabaseError> {
-    let others: Vec<_> = rows.iter().map(|row| &row.news).chain(&*news).cloned().collect();
-    for (news, alert) in news.iter_mut().zip(alerts) {
-        if others.iter().any(|other| news.needs_history(other)) {
-            add_history(write, news, &alert.change).await?;
+    let others: Vec<_> =
+        rows.iter().map(|row| &row.news).chain(pending.iter().map(PendingNews::news)).cloned().collect();
+    for (pending, alert) in pending.iter_mut().zip(alerts) {
+        if let Some(search) = pending.search_history(&others) {
+            read_history(write, search, &alert.change).await?;
         }
     }
     Ok(())
 }
 
-/// Reads the item's changes before `change` page by page, until `news` has enough of them.
-async fn add_history(write: &mut Write, news: &mut News, change: &Change) -> Result<(), DatabaseError> {
+/// Reads the item's changes before `change` page by page, until the `search` has enough of them.
+async fn read_history(write: &mut Write, search: HistorySearch<'_>, change: &Change) -> Result<(), DatabaseError> {
     let mut page = history::before(&mut write.session, change).await?;
-    news.add_history(&page);
+    let mut unfinished = search.add_page(&page);
     for _ in 1..HISTORY_PAGES_MAX {
-        let Some(earliest) = page.last().filter(|_| news.needs_more_history()) else { break };
+        let Some((search, earliest)) = unfinished.zip(page.last()) else { break };
         page = history::before(&mut write.session, earliest).await?;
-        news.add_history(&page);
+        unfinished = search.add_page(&page);
     }
     Ok(())
 }

@@ -10,7 +10,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::News;
+use super::{News, PendingNews};
 use crate::{
     alert::{CLEAR_DIFFERENCE, Event},
     change::{Change, ChangeKind, ChangedValues},
@@ -34,16 +34,11 @@ pub(super) struct OfferNews {
     is_return: bool,
     /// Whether the change was reported as a reached target.
     is_target: bool,
-    /// Whether the item was known before, and all events of the alert are [`OFFER_EVENTS`].
-    #[serde(skip)]
-    may_repeat: bool,
-    /// The price before this change, and before each change of [`News::add_history`].
-    #[serde(skip)]
-    earlier: Vec<EarlierPrice>,
 }
 
+/// A price that an item has had before its news.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct EarlierPrice {
+pub(super) struct EarlierPrice {
     price: Money,
     /// Id of the change that has replaced this price.
     until_id: i64,
@@ -62,41 +57,35 @@ impl OfferNews {
             stock,
             is_return: *kind == ChangeKind::Back || has_stock_moved(values),
             is_target: events.contains(&Event::Target) || events.contains(&Event::PriceBelow),
-            may_repeat: *kind != ChangeKind::New && may_repeat(events),
-            earlier: Vec::from_iter(EarlierPrice::before(change)),
         })
-    }
-
-    /// Adds the prices before some earlier changes of the item.
-    pub(super) fn add_history(&mut self, changes: &[Change]) {
-        self.earlier.extend(changes.iter().filter_map(EarlierPrice::before));
     }
 }
 
-impl News {
+impl PendingNews {
     /// Adds the item's own change to the news of a tracked product. If the cheapest variant has come back, the product's
     /// price falls, but the news is a return to stock.
-    pub fn add_cause(&mut self, cause: &Change) {
-        let is_same_item = self.item_id.as_ref() == Some(&cause.item_id);
+    pub(super) fn add_cause(&mut self, cause: &Change) {
+        let is_same_item = self.news.item_id.as_ref() == Some(&cause.item_id);
         // Some shops mark a variant that is sold out, and others take it off the page.
         let was_unavailable = cause.values.old_stock == Some(Stock::OutOfStock) || cause.kind == ChangeKind::Back;
         let has_returned = is_same_item && was_unavailable;
 
-        if let Some(offer) = self.offer.as_mut().filter(|offer| has_returned && !offer.is_return) {
+        if let Some(offer) = self.news.offer.as_mut().filter(|offer| has_returned && !offer.is_return) {
             offer.is_return = true;
             // The price before belonged to another variant.
-            offer.earlier.clear();
+            self.earlier_prices.clear();
         }
     }
 
     /// Returns whether this news only repeats `told`: the price is no lower, and has not been clearly higher since. The
-    /// result may turn false with [`News::add_history`].
+    /// result may turn false during a [`HistorySearch`](super::HistorySearch).
     ///
     /// After €54.99 was told, €56 → €54.99 repeats that, but €70 → €54.99 and €56 → €54 do not.
-    pub(super) fn repeats_offer(&self, told: &Self) -> bool {
-        let Some((offer, told_offer)) = self.offer.as_ref().zip(told.offer.as_ref()) else { return false };
-        let is_later_news = self.is_about_same_thing(told) && self.change_id > told.change_id;
-        if !offer.may_repeat || !is_later_news || offer.stock != told_offer.stock {
+    pub(super) fn repeats_offer(&self, told: &News) -> bool {
+        let news = &self.news;
+        let Some((offer, told_offer)) = news.offer.as_ref().zip(told.offer.as_ref()) else { return false };
+        let is_later_news = news.is_about_same_thing(told) && news.change_id > told.change_id;
+        if !self.may_repeat_offer || !is_later_news || offer.stock != told_offer.stock {
             return false;
         }
 
@@ -107,7 +96,7 @@ impl News {
         }
 
         // A return to stock repeats only another recent return.
-        let is_recent = (0..RETURN_TOLD_FOR_MS).contains(&self.at_ms.saturating_sub(told.at_ms));
+        let is_recent = (0..RETURN_TOLD_FOR_MS).contains(&news.at_ms.saturating_sub(told.at_ms));
         if offer.is_return && !(told_offer.is_return && is_recent) {
             return false;
         }
@@ -118,13 +107,13 @@ impl News {
         };
         let is_lower = price.micros() < told_price.micros();
         let is_near = |price: &Money| price.change_from(told_price).is_some_and(|rise| rise < CLEAR_DIFFERENCE);
-        let mut since_told = offer.earlier.iter().filter(|earlier| earlier.until_id > told.change_id);
+        let mut since_told = self.earlier_prices.iter().filter(|earlier| earlier.until_id > told.change_id);
         !is_lower && is_near(price) && since_told.all(|earlier| is_near(&earlier.price))
     }
 }
 
 impl EarlierPrice {
-    fn before(change: &Change) -> Option<Self> {
+    pub(super) fn before(change: &Change) -> Option<Self> {
         // A page may show the list price while the product is sold out.
         if change.values.old_stock == Some(Stock::OutOfStock) {
             return None;
@@ -163,7 +152,10 @@ fn has_stock_moved(values: &ChangedValues) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::alert::told::{share, tests::falling_change};
+    use crate::alert::told::{
+        share,
+        tests::{falling_change, push_searched},
+    };
 
     /// Returns the indexes, from 0, of the readings that a person gets an alert about.
     ///
@@ -187,9 +179,7 @@ mod tests {
             let kind = ChangeKind::Changed;
             let change = Change { id, kind, item_id: "a".into(), site: "s".into(), at_ms, stored_at_ms: 0, values };
             if change.rank() < 0 {
-                let mut news = News::new(&change, &[event]);
-                news.add_history(&history);
-                all.push(news);
+                push_searched(&mut all, PendingNews::new(&change, &[event], &[], None), &history);
             }
             history.insert(0, change);
         }
@@ -197,8 +187,8 @@ mod tests {
     }
 
     /// Returns the ids of the changes whose news reach a person who has been told nothing before.
-    fn told_ids(news: &[News]) -> Vec<i64> {
-        share(news, &[vec![]])[0].news.iter().map(|index| news[*index].change_id).collect()
+    fn told_ids(news: &[PendingNews]) -> Vec<i64> {
+        share(news, &[vec![]])[0].news.iter().map(|index| news[*index].news().change_id).collect()
     }
 
     #[test]
@@ -225,12 +215,10 @@ mod tests {
         // 5 and 26. Only the first return is told, and the one that comes more than a day later.
         let returns_at = |hour: i64, kind: ChangeKind| {
             let at_ms = hour * 3_600_000;
-            let mut change = falling_change(hour, "product", "€199", [at_ms - 1, at_ms]);
-            let mut news = News::new(&change, &[Event::AnyFall]);
-            change.kind = kind;
-            change.values.old_stock = (kind == ChangeKind::Changed).then_some(Stock::OutOfStock);
-            news.add_cause(&change);
-            news
+            let change = falling_change(hour, "product", "€199", [at_ms - 1, at_ms]);
+            let mut cause = Change { kind, ..change.clone() };
+            cause.values.old_stock = (kind == ChangeKind::Changed).then_some(Stock::OutOfStock);
+            PendingNews::new(&change, &[Event::AnyFall], &[], Some(&cause))
         };
         for kind in [ChangeKind::Changed, ChangeKind::Back] {
             let news = [1, 3, 5, 26].map(|hour| returns_at(hour, kind));
@@ -245,9 +233,7 @@ mod tests {
         let second_fall = 3;
         let news = [first_fall, second_fall].map(|id| {
             let change = falling_change(id, "product", "€199", [id - 1, id]);
-            let mut news = News::new(&change, &[Event::AnyFall]);
-            news.add_cause(&change);
-            news
+            PendingNews::new(&change, &[Event::AnyFall], &[], Some(&change))
         });
 
         // A second return within a day would be left out. A second fall from a clearly higher price is told.
