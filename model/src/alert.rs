@@ -65,13 +65,10 @@ pub use self::{
     muted::{LimitSearch, LimitSources, MutedCause, MutedLimit, MutedLimits, MutedSearch},
     need::Need,
     number_limit::NumberLimit,
-    percentages::Percentages,
-    price_rules::{Limit, Scope},
-    watch::Watch,
-};
-pub(crate) use self::{
     offer_move::{OfferMove, PriceMove},
-    price_rules::CLEAR_DIFFERENCE,
+    percentages::Percentages,
+    price_rules::{CLEAR_DIFFERENCE, Limit, Scope},
+    watch::Watch,
 };
 use crate::{
     change::{Change, ChangeKind, ChangedValues},
@@ -303,13 +300,13 @@ impl Rule {
     }
 
     /// Returns whether the rule's alerts are mails or messages, and not requests to a webhook. See [`Rule::by_audience`].
-    pub(crate) fn is_for_people(&self) -> bool {
+    pub fn is_for_people(&self) -> bool {
         self.recipients.webhook.is_none()
     }
 
     /// Returns the rule itself, unless it has both a webhook and notification services. Then returns one rule for each of the
     /// two, because people get fewer events than programs.
-    pub(crate) fn by_audience(&self) -> impl Iterator<Item = Cow<'_, Self>> {
+    pub fn by_audience(&self) -> impl Iterator<Item = Cow<'_, Self>> {
         let is_mixed = self.recipients.webhook.is_some() && !self.recipients.notify.is_empty();
         let mut parts = Vec::new();
         if is_mixed {

@@ -4,13 +4,8 @@
 
 mod words;
 
-use serde::Deserialize;
-
 pub use self::words::{Condition, Health, Staleness};
-use crate::{
-    run::{RunResult, SiteRuns},
-    watchlist::ProductSummary,
-};
+use crate::run::{RunResult, SiteRuns};
 
 /// Time after which a run that has not begun is late. Clocks differ, and a run may wait for the other sites of its shop.
 const LATE_AFTER_MS: i64 = 5 * 60_000;
@@ -56,7 +51,7 @@ enum Delay {
 }
 
 /// What the database holds about the runs of a source.
-#[derive(Clone, Debug, Default, Deserialize)]
+#[derive(Clone, Debug, Default)]
 pub struct HealthFacts {
     /// Start of the latest run.
     pub started_at_ms: i64,
@@ -65,18 +60,40 @@ pub struct HealthFacts {
     /// The result of the latest run that has ended.
     pub result: Option<RunResult>,
     /// What the checks have found, if the source is or was a tracked product.
-    pub summary: Option<ProductSummary>,
+    pub checks: Option<ProductChecks>,
+}
+
+/// What the checks of a tracked product say about its health.
+#[derive(Clone, Copy, Debug)]
+pub struct ProductChecks {
+    /// How the latest check has ended.
+    pub outcome: CheckOutcome,
+    /// Time between checks.
+    pub every_ms: Option<i64>,
+}
+
+/// How the latest check of a tracked product has ended.
+#[derive(Clone, Copy, Debug)]
+pub enum CheckOutcome {
+    /// No check has found an offer, and none has failed.
+    Unchecked,
+    /// It has found an offer.
+    Found,
+    /// It has failed.
+    Failed,
+    /// The shop no longer has the product.
+    Gone,
 }
 
 impl HealthFacts {
     /// Returns the health of the source, unless it is [paused](SourceHealth::paused_if).
     pub fn health(&self, now_ms: i64) -> SourceHealth {
         let by_runs = SourceHealth::from_runs(self.running_since_ms(), self.result.as_ref(), now_ms);
-        // The summary outlives a product whose site has got a second URL.
+        // The checks outlive a product whose site has got a second URL.
         let is_product = self.result.as_ref().is_some_and(|result| result.product.is_some());
-        let Some(summary) = self.summary.as_ref().filter(|_| is_product) else { return by_runs };
+        let Some(checks) = self.checks.filter(|_| is_product) else { return by_runs };
 
-        let product = SourceHealth::from_product(summary, self.result_started_at_ms, self.started_at_ms, now_ms);
+        let product = SourceHealth::from_product(checks, self.result_started_at_ms, self.started_at_ms, now_ms);
         // The product decides whether its price counts. So the run's health is capped at `Part` and `Late`, which
         // concern the operator, but leave the price valid.
         SourceHealth {
@@ -118,20 +135,15 @@ impl SourceHealth {
     }
 
     /// Returns the health of a tracked product. Before its first check, the time counts from `wanted_at_ms`.
-    pub(crate) fn from_product(
-        summary: &ProductSummary,
-        last_check_at_ms: Option<i64>,
-        wanted_at_ms: i64,
-        now_ms: i64,
-    ) -> Self {
-        let coverage = match &summary.failing {
-            Some(failing) if failing.is_gone => Coverage::Gone,
-            Some(_) => Coverage::Broken,
-            None if summary.offer.is_none() => Coverage::NoRun,
-            None => Coverage::All,
+    pub fn from_product(checks: ProductChecks, last_check_at_ms: Option<i64>, wanted_at_ms: i64, now_ms: i64) -> Self {
+        let coverage = match checks.outcome {
+            CheckOutcome::Unchecked => Coverage::NoRun,
+            CheckOutcome::Found => Coverage::All,
+            CheckOutcome::Failed => Coverage::Broken,
+            CheckOutcome::Gone => Coverage::Gone,
         };
         let is_overdue = match last_check_at_ms {
-            Some(at_ms) => has_missed_a_run(at_ms, summary.every_ms, now_ms),
+            Some(at_ms) => has_missed_a_run(at_ms, checks.every_ms, now_ms),
             None => now_ms.saturating_sub(wanted_at_ms) > FIRST_CHECK_MS,
         };
         Self { coverage, delay: if is_overdue { Delay::Overdue } else { Delay::OnTime }, is_paused: false }

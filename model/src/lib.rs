@@ -6,14 +6,15 @@
 //! - `change`: whether a state of an item is a change, and which items are one product.
 //! - `alert`: which rules report a change. `update` applies both to a batch of items. Each of the three keeps
 //!   prices and lists in modules of their own, and names them in its documentation.
-//! - `feed`: whether a price list is stored, held or outdated.
+//! - `feed`: the settings of a feed, and when its link is fetched.
 //! - `number`: which number a text or a cell of a table means.
 //! - `definition`: how requests and files change sites, feeds and rules.
 //! - `schedule`, `run`: when a site is due, which scraper reads it, and what a message about a run means.
 //! - `health`: whether a site, a feed or a product is up to date.
-//! - `watchlist`: what a check means for a tracked product: its offer, its history and its alert.
 //! - `notice`: when a problem causes a notice, who gets it, and its key in the outbox.
 //! - `clock`: whether the wall clock has stepped.
+//!
+//! What only the price tracker needs is in the crate above this one, `symphony-prices` in the folder `prices`.
 
 #[doc(hidden)]
 pub mod alert;
@@ -68,7 +69,5 @@ pub mod table;
 pub mod text;
 #[doc(hidden)]
 pub mod update;
-#[doc(hidden)]
-pub mod watchlist;
 #[doc(hidden)]
 pub mod work;

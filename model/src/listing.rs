@@ -1,9 +1,5 @@
 //! Lists of items and sites: their selection, their order and their rows.
 
-pub mod columns;
-pub mod comparison;
-pub mod offer_table;
-mod quotes;
 pub mod sources;
 
 use serde::{Deserialize, Serialize};

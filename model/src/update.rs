@@ -118,7 +118,7 @@ pub struct Raised {
 
 impl Raised {
     /// Returns the alert of a rule about a change.
-    pub(crate) fn new(rule: &Rule, change: &Change, events: Vec<Event>) -> Self {
+    pub fn new(rule: &Rule, change: &Change, events: Vec<Event>) -> Self {
         Self {
             change_id: change.id,
             recipients: rule.alert_recipients(),

@@ -6,7 +6,11 @@ use serde_json::Value;
 
 use super::definition::Source;
 use crate::{
-    item::Item, lease::RunProgress, reach::Reach, run::RunResult, schedule::Cadence, watchlist::ExpectedProduct,
+    item::Item,
+    lease::RunProgress,
+    reach::Reach,
+    run::{RunResult, product::ExpectedProduct},
+    schedule::Cadence,
 };
 
 /// Largest request or answer, in bytes.

@@ -4,7 +4,8 @@ pub mod supplier;
 
 use sha2::{Digest as _, Sha256};
 use symphony_adapters::database::{Database, NewFile};
-use symphony_model::feed::{ListState, PriceList};
+use symphony_model::feed::ListState;
+use symphony_prices::lists::PriceList;
 use symphony_store::Store;
 use symphony_test_support::until;
 

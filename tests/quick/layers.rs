@@ -5,27 +5,31 @@ use std::{fs, path::Path};
 use toml::Table;
 
 /// The folder of each crate, and the crates that it may use.
-const LAYERS: [(&str, &str); 18] = [
+const LAYERS: [(&str, &str); 19] = [
     ("core", ""),
     ("model", ""),
+    ("model/prices", "model"),
     ("node-linux/readers/extract", "model"),
-    ("node-linux/readers/feed", "model extract"),
+    ("node-linux/readers/feed", "model prices extract"),
     ("adapters/protocols", "raft model"),
     ("adapters/client", "model protocols"),
-    ("adapters/store", "raft model protocols"),
+    ("adapters/store", "raft model prices protocols"),
     ("node-linux/shared/config", "raft model extract protocols"),
     ("node-linux/shared/service", "raft model protocols client config"),
     ("node-linux/roles/cluster", "raft model protocols client config service"),
-    ("node-linux/shared/notify", "model protocols client store config service"),
+    ("node-linux/shared/notify", "model prices protocols client store config service"),
     ("node-linux/shared/faults", "model protocols store notify"),
-    ("node-linux/shared/routes", "model protocols client store config service notify faults"),
-    ("node-linux/roles/web", "raft model protocols client store config service cluster feed notify faults routes"),
+    ("node-linux/shared/routes", "model prices protocols client store config service notify faults"),
+    (
+        "node-linux/roles/web",
+        "raft model prices protocols client store config service cluster feed notify faults routes",
+    ),
     ("node-linux/roles/manager", "model protocols client store config service notify faults routes"),
     ("node-linux/roles/scraper", "model extract protocols client config service"),
     ("node-linux/shop", "protocols config service"),
     (
         "node-linux/program",
-        "raft model extract feed protocols client store config service cluster notify faults routes web manager scraper shop",
+        "raft model prices extract feed protocols client store config service cluster notify faults routes web manager scraper shop",
     ),
 ];
 

@@ -1,14 +1,22 @@
 //! The comparison of sources: a row for each product, with the offer of each source.
 
-use serde::{Deserialize, Serialize};
+pub mod columns;
+pub mod offer_table;
+mod quotes;
 
-use super::{
-    ListedItem,
-    columns::Columns,
-    quotes::{self, Bid, Quote},
-    sources::Staleness,
+use serde::{Deserialize, Serialize};
+use symphony_model::{
+    gtin,
+    item::Money,
+    listing::{ListedItem, sources::Staleness},
+    shop,
+    stock::Stock,
 };
-use crate::{gtin, item::Money, shop, stock::Stock};
+
+use self::{
+    columns::Columns,
+    quotes::{Bid, Quote},
+};
 
 /// Most sources that are compared by site.
 pub const SOURCES_MAX: usize = 20;

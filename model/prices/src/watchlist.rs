@@ -1,9 +1,9 @@
 //! Tracked products. Each owns a site from the API with one address and `products_only`, and one rule.
 //!
-//! A module uses only those above it:
+//! Whether a page still shows the product is decided by [`Identity`](symphony_model::run::product::Identity), which the
+//! scraper needs too. A module uses only those above it:
 //!
 //! - `site`: the settings of a product. `target`: reads a typed target.
-//! - `titles`: compares titles. `identity`: whether a page still shows the product.
 //! - `strangers`: other products that an earlier release has stored in its place.
 //! - `variant_label`: names a variant before it has an id.
 //! - `facts`: the inputs of a check. `check_log`: which changes each check has brought. `failing`: failed checks.
@@ -56,7 +56,6 @@ mod exclusion;
 mod facts;
 mod failing;
 mod history;
-mod identity;
 mod lost_checks;
 mod offer;
 mod order;
@@ -76,7 +75,6 @@ mod strangers;
 mod target;
 #[cfg(test)]
 mod tests;
-mod titles;
 mod tracked;
 mod unchanged;
 mod variant_label;
@@ -87,22 +85,20 @@ pub use self::{
     exclusion::IgnoredPrice,
     facts::{Check, StoredFacts},
     history::History,
-    identity::Identity,
     offer::{ProductOffer, named_by},
     order::Order,
     outage::{HealthNotice, Outage, OutageCheck, OutageId, OutageReport, Outages},
     problem::ProductProblem,
-    product::{ExpectedProduct, Product, ProductSummary},
+    product::{Product, ProductSummary},
     recent::PriceRange,
     selection::{ListedProduct, Show, WatchlistFilter, best_offers, sort},
     site::TrackedSite,
     step::{PriceStep, StepKind},
     strangers::strangers,
     target::{parse_target, target_text},
-    tracked::TrackedProduct,
+    tracked::{TrackedProduct, make_per_product, set_conditions},
     unchanged::ProductHead,
     variant_label::variant_label,
     verdict::{Rating, Verdict},
     view::{OtherOffer, ProductAlert, ProductRow, ProductView},
 };
-pub use crate::health::Health;

@@ -11,19 +11,19 @@ use crate::{
 
 /// An offer before and after a change. The offer is an item, or the variant that counts for a tracked product.
 #[derive(Debug)]
-pub(crate) struct OfferMove {
-    pub(crate) kind: ChangeKind,
+pub struct OfferMove {
+    pub kind: ChangeKind,
     /// Whether the offer is back only because a user tracks it again.
-    pub(crate) is_resumed: bool,
-    pub(crate) prices: PriceMove,
+    pub is_resumed: bool,
+    pub prices: PriceMove,
     /// The last known stock before the change.
-    pub(crate) old_stock: Option<Stock>,
-    pub(crate) stock: Option<Stock>,
+    pub old_stock: Option<Stock>,
+    pub stock: Option<Stock>,
 }
 
 /// A price, and the prices before it. Their numbers are read once for all rules.
 #[derive(Debug, Default)]
-pub(crate) struct PriceMove {
+pub struct PriceMove {
     /// The price after the change.
     price: Option<Limit>,
     /// The earlier amounts in the currency of `price`, the latest first.
@@ -69,7 +69,7 @@ impl OfferMove {
     }
 
     /// Returns whether an event has happened that the rule asks for.
-    pub(crate) fn raises(&self, event: Event, rule: &Rule) -> bool {
+    pub fn raises(&self, event: Event, rule: &Rule) -> bool {
         let prices = &self.prices;
         let is_wanted = rule.events.contains(&event);
         match event {
@@ -107,7 +107,7 @@ impl OfferMove {
 
 impl PriceMove {
     /// Compares a price with the one before. A price in another currency counts as none.
-    pub(crate) fn new(old: Option<&Money>, new: Option<&Money>) -> Self {
+    pub fn new(old: Option<&Money>, new: Option<&Money>) -> Self {
         let Some(new) = new else { return Self::default() };
         let old = old.filter(|old| old.currency == new.currency);
 
@@ -124,19 +124,14 @@ impl PriceMove {
     }
 
     /// Replaces the one earlier amount by a tracked product's whole history, the latest first.
-    pub(crate) fn with_history(self, earlier: Vec<i64>, seen_by_target: usize) -> Self {
+    pub fn with_history(self, earlier: Vec<i64>, seen_by_target: usize) -> Self {
         Self { earlier, seen_by_target, ..self }
     }
 
     /// Judges the falls of a tracked product for a person: `any_fall` must make a deal, and small falls add up to `price_fell`.
     ///
     /// `told` is the [`PriceMove::told_deal`] of the move before, and `usual` the product's usual price.
-    pub(crate) fn judged_by(
-        self,
-        told: Option<&Money>,
-        usual: Option<&Money>,
-        is_deal: impl Fn(&Money) -> bool,
-    ) -> Self {
+    pub fn judged_by(self, told: Option<&Money>, usual: Option<&Money>, is_deal: impl Fn(&Money) -> bool) -> Self {
         let Some(price) = &self.price else { return self };
         let is_deal = |micros: i64| is_deal(&Money::of_micros(micros, price.currency.clone()));
         let amount = |money: Option<&Money>| money.filter(|money| money.currency == price.currency)?.micros();
@@ -159,7 +154,7 @@ impl PriceMove {
 
     /// Returns the last price of the present deal that a person was told, after this move; none if the deal has ended.
     /// `is_told` says whether the move has raised an alert.
-    pub(crate) fn told_deal(&self, is_told: bool) -> Option<Money> {
+    pub fn told_deal(&self, is_told: bool) -> Option<Money> {
         let price = self.price.as_ref()?;
         let Falls::Judged { is_deal, told, ends_deal } = self.falls else { return None };
         let is_further_fall = told.is_some_and(|told| price.micros < told);
@@ -172,7 +167,7 @@ impl PriceMove {
     }
 
     /// Returns whether the move leads to a price that counts and was judged.
-    pub(crate) fn is_judged(&self) -> bool {
+    pub fn is_judged(&self) -> bool {
         matches!(self.falls, Falls::Judged { .. })
     }
 

@@ -5,7 +5,7 @@ use crate::{change::Change, item::Money};
 
 /// A person notices a difference between two prices from this share on, in hundredths of a percent. Restless shops move
 /// their prices by up to 4 % without any sale.
-pub(crate) const CLEAR_DIFFERENCE: i64 = 500;
+pub const CLEAR_DIFFERENCE: i64 = 500;
 
 /// Whose offers a rule follows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -13,7 +13,7 @@ pub enum Scope {
     /// Each item that the rule chooses.
     #[default]
     Items,
-    /// Each variant of the [tracked product](crate::watchlist) that owns the rule.
+    /// Each variant of the tracked product that owns the rule.
     Variants,
     /// The one variant that counts for the tracked product that owns the rule. The setting is `per_product`.
     Product,
@@ -31,7 +31,7 @@ impl Event {
     pub const PER_PRODUCT: [Self; 4] = [Self::Target, Self::AnyFall, Self::PriceRose, Self::BackInStock];
 
     /// The events that the change of an item decides, and that a product reports only for its chosen variant, if it has one.
-    pub(crate) const PER_VARIANT: [Self; 3] = [Self::PriceBelow, Self::PriceFell, Self::OutOfStock];
+    pub const PER_VARIANT: [Self; 3] = [Self::PriceBelow, Self::PriceFell, Self::OutOfStock];
 }
 
 impl Limit {
@@ -71,7 +71,7 @@ impl Rule {
     }
 
     /// Returns whether an event is decided after each check of a tracked product, and not for each change.
-    pub(crate) fn decides_per_product(&self, event: Event) -> bool {
+    pub fn decides_per_product(&self, event: Event) -> bool {
         let is_fall_for_people = event == Event::PriceFell && self.is_for_people();
         self.scope == Scope::Product && (Event::PER_PRODUCT.contains(&event) || is_fall_for_people)
     }

@@ -22,7 +22,7 @@ pub enum FormerList {
     Read(FormerRows),
     /// Its file is deleted, or this version cannot read it.
     Unknown,
-    /// Like `Unknown`, and the feed [may have leftovers](crate::feed::LastList::may_have_leftovers).
+    /// Like `Unknown`, and the feed may have leftovers: see `LastList::may_have_leftovers` in `symphony-prices`.
     UnknownWithLeftovers,
 }
 

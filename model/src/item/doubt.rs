@@ -49,11 +49,6 @@ impl Doubt {
         Self { reason, value, other }
     }
 
-    /// Returns whether the value is read rightly, but is not that of a new piece for everybody.
-    pub(crate) fn is_about_other_offer(&self) -> bool {
-        matches!(self.reason, Reason::Used | Reason::Conditional)
-    }
-
     /// Returns both values and the reason in words, such as "the page shows €33, but its data say €30". `text`
     /// writes a value.
     pub fn explain(&self, text: impl Fn(&Value) -> String) -> String {

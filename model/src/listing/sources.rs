@@ -142,19 +142,19 @@ impl Sources {
     }
 
     /// Returns the name of the source of a site's offer. The `shop` of its URL decides if the site starts at several.
-    pub(crate) fn of_offer<'a>(&'a self, site: &'a str, shop: &str) -> &'a str {
+    pub fn of_offer<'a>(&'a self, site: &'a str, shop: &str) -> &'a str {
         let shops = self.shops(site);
         shops.iter().find(|name| *name == shop).or(shops.first()).map_or(site, String::as_str)
     }
 
     /// Returns the names of the sources that a site's offers may have.
-    pub(super) fn of_site<'a>(&'a self, site: &'a str) -> impl Iterator<Item = &'a str> {
+    pub fn of_site<'a>(&'a self, site: &'a str) -> impl Iterator<Item = &'a str> {
         let shops = self.shops(site);
         shops.iter().map(String::as_str).chain(shops.is_empty().then_some(site))
     }
 
     /// Returns why no offer of a site is current.
-    pub(super) fn site_staleness(&self, site: &str) -> Option<Staleness> {
+    pub fn site_staleness(&self, site: &str) -> Option<Staleness> {
         self.health(site)?.staleness()
     }
 
@@ -163,7 +163,7 @@ impl Sources {
     }
 
     /// Returns the ids of all items that the last runs could not read.
-    pub(super) fn unread(&self) -> impl Iterator<Item = &str> {
+    pub fn unread(&self) -> impl Iterator<Item = &str> {
         self.sites.values().flat_map(|facts| &facts.unread).map(String::as_str)
     }
 

@@ -45,7 +45,7 @@ pub struct NoticeKey {
 pub enum Subject {
     /// The tracked products that share an outage.
     Outage {
-        /// See [`OutageId::kind`](crate::watchlist::OutageId::kind).
+        /// See `OutageId::kind` in `symphony-prices`.
         kind: String,
         /// The shop whose check has caused the notice.
         shop: KeyName,

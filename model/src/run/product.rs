@@ -1,9 +1,16 @@
 //! The part of a run's result that is about a tracked product.
 
+mod expected;
+mod identity;
+pub mod titles;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::watchlist::Identity;
+pub use self::{
+    expected::{ExpectedProduct, PICTURE_WAIT_MAX_MS, is_same_picture},
+    identity::Identity,
+};
 
 /// What a scraper has found at the address of a tracked product.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

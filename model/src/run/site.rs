@@ -139,7 +139,7 @@ impl RunResult {
     }
 
     /// Returns the usual time between runs.
-    pub(crate) fn interval_ms(&self) -> Option<i64> {
+    pub fn interval_ms(&self) -> Option<i64> {
         self.every_ms.or(self.next_at_ms.map(|at_ms| at_ms.saturating_sub(self.finished_at_ms)))
     }
 

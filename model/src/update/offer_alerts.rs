@@ -13,7 +13,7 @@ const TARGET_RANK: i64 = -100_000;
 pub struct OfferDetails {
     /// The name of the tracked product, if the alert waits for the other checks of its shop. A sale is then one message.
     pub product: Option<String>,
-    /// The tracked product whose chosen variant [limits the events](crate::watchlist::Product::drop_other_variants).
+    /// The tracked product whose chosen variant limits the events, by `Product::drop_other_variants`.
     pub variant_of: Option<String>,
     /// See [`Rule::target_limit`].
     pub target: Option<Limit>,

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use serde::Serialize;
 use symphony_adapters::database::Database;
-use symphony_model::feed::ListEffect;
+use symphony_prices::lists::ListEffect;
 
 use super::{pages, stage::Stage};
 use crate::feeds::{settled, upload};

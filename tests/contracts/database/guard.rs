@@ -4,8 +4,9 @@ use sqlx::{AnyConnection, AssertSqlSafe, Connection};
 use symphony_adapters::database::{Counts, Database, FetchedFile, Outcome};
 use symphony_model::{
     alert::{Event, Rules, Watch},
-    feed::{FeedSettings, LastList, link::ListLink},
+    feed::{FeedSettings, link::ListLink},
 };
+use symphony_prices::lists::LastList;
 use symphony_store::Store;
 
 use super::{

@@ -6,13 +6,11 @@ use symphony_model::{
     change::ChangeQuery,
     definition::{Entry, Kind, Source},
     item::{Item, Money},
-    listing::{
-        comparison::{ComparedProduct, ComparisonSelection},
-        sources::{SourceRole, Staleness},
-    },
+    listing::sources::{SourceRole, Staleness},
     records::{Incoming, Token},
     run::{RunFinding, RunMessage, RunResult, UnreadItem},
 };
+use symphony_prices::comparison::{ComparedProduct, ComparisonSelection};
 use symphony_store::{MatchChoice, Store};
 
 use super::{

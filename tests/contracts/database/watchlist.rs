@@ -7,13 +7,13 @@ use symphony_adapters::database::{Database, Token};
 use symphony_model::{
     alert::{Envelope, Event, Limit, Notice, Recipients, Rule, Rules, Scope, Watch},
     definition::Definition,
-    health::Condition,
+    health::{Condition, Health},
     run::{
         RunMessage, RunResult,
-        product::{ProblemCause, ProductResult},
+        product::{Identity, ProblemCause, ProductResult},
     },
-    watchlist::{Health, HealthNotice, Identity, ProductAlert, ProductView, TrackedSite},
 };
+use symphony_prices::watchlist::{HealthNotice, ProductAlert, ProductView, TrackedSite};
 use symphony_store::{Bundle, ProductEdit, ProductRun, ProductSet, ProductTexts, Products, RunReport, Store};
 
 use super::{

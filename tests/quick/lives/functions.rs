@@ -15,9 +15,9 @@ use symphony_model::{
     run::{RunResult, product::ProductResult},
     schedule::{Schedule, ScheduledSite},
     update::{Raised, Update},
-    watchlist::{Check, History, Product, StoredFacts, TrackedSite},
     work::{Ended, Poll, Running, SiteRef},
 };
+use symphony_prices::watchlist::{Check, History, Product, StoredFacts, TrackedSite};
 
 use super::{
     oracle::Record,

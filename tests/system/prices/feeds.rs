@@ -7,9 +7,10 @@ use sqlx::{AnyConnection, AssertSqlSafe, Connection as _};
 use symphony_adapters::database::{Database, Expired};
 use symphony_model::{
     change::{ChangeKind, ChangeQuery},
-    feed::{ListState, PriceList},
+    feed::ListState,
     listing::ItemSelection,
 };
+use symphony_prices::lists::PriceList;
 use symphony_test_support::{until, until_count};
 use symphony_tests::{
     cluster::{Cluster, TOKEN},

@@ -9,11 +9,12 @@ use serde::Deserialize;
 use serde_json::Value;
 use symphony_model::{
     alert::Percentages,
-    feed::{ItemSummary, LastList, ListReading, PriceList, link},
+    feed::link,
     item::Money,
     number::{FeedExport, NumberColumns},
     records::Token,
 };
+use symphony_prices::lists::{ItemSummary, LastList, ListReading, PriceList};
 use symphony_protocols::sql::DatabaseError;
 
 use crate::definitions::rows;

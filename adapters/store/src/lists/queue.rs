@@ -2,9 +2,10 @@
 
 use serde::Deserialize;
 use symphony_model::{
-    feed::{FeedSettings, ListState, PriceList},
+    feed::{FeedSettings, ListState},
     records::Token,
 };
+use symphony_prices::lists::PriceList;
 use symphony_protocols::sql::DatabaseError;
 
 use crate::items::present;
@@ -128,7 +129,7 @@ impl Store {
         self.read(BY_ID, &[&id]).await?.first()
     }
 
-    /// Returns the list that [precedes](symphony_model::feed::EarlierLists::preceding) another one.
+    /// Returns the list that [precedes](symphony_prices::lists::EarlierLists::preceding) another one.
     pub async fn preceding_list(&self, list: &PriceList) -> Result<Option<PriceList>, DatabaseError> {
         // A list of changes prefers an earlier list with the same path. A whole list replaces the latest list, whatever its path.
         // So it passes the empty path, which matches no file, and the ids alone decide.

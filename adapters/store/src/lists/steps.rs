@@ -13,13 +13,14 @@ use symphony_model::{
         ChangeKind, FormerList, MessageKind,
         reading::{Cause, ItemReading, LIST_READER},
     },
-    feed::{LastList, ListFields, ListState, PriceList},
+    feed::ListState,
     item::Item,
     notice::Subject,
     number::{ListNumbers, NumberColumns},
     records::Token,
     update::Arrival,
 };
+use symphony_prices::lists::{LastList, ListFields, PriceList};
 use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;

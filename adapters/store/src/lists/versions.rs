@@ -1,9 +1,10 @@
 //! Compares the lists of a feed with each other.
 
 use symphony_model::{
-    feed::{FeedSettings, ListState, ListVersion, PriceList},
+    feed::{FeedSettings, ListState},
     records::Token,
 };
+use symphony_prices::lists::{ListVersion, PriceList};
 use symphony_protocols::sql::DatabaseError;
 
 use crate::query::session::Session;

@@ -4,8 +4,8 @@ use symphony_model::{
     alert::{Notice, Recipients},
     notice::{Ending, NoticeKey, NoticeStep, Phase, Presence, Subject},
     records::Token,
-    watchlist::Outage,
 };
+use symphony_prices::watchlist::Outage;
 use symphony_protocols::sql::DatabaseError;
 
 use crate::mails::outbox::{self, Receivers};

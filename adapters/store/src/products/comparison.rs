@@ -13,9 +13,9 @@ use std::{
 };
 
 use serde::Deserialize;
-use symphony_model::listing::{
+use symphony_prices::comparison::{
+    ComparedProduct, Comparison, ComparisonSelection, SOURCES_MAX,
     columns::Columns,
-    comparison::{ComparedProduct, Comparison, ComparisonSelection, SOURCES_MAX},
     offer_table::{OfferTable, Position},
 };
 use symphony_protocols::{sql::DatabaseError, task};

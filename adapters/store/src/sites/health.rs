@@ -2,7 +2,12 @@
 
 use std::collections::HashMap;
 
-use symphony_model::health::{Condition, HealthFacts};
+use serde::Deserialize;
+use symphony_model::{
+    health::{Condition, HealthFacts},
+    run::RunResult,
+};
+use symphony_prices::watchlist::ProductSummary;
 use symphony_protocols::sql::DatabaseError;
 
 use crate::query::session::Session;
@@ -19,6 +24,14 @@ const SUSPECT: &str = "
     AND (condition <> $2 OR overdue_at_ms < $3 OR judged_at_ms <> stored_at_ms OR has_problem = 1
         OR (summary IS NOT NULL AND started_at_ms <> result_started_at_ms))";
 
+#[derive(Deserialize)]
+struct HealthRow {
+    started_at_ms: i64,
+    result_started_at_ms: Option<i64>,
+    result: Option<RunResult>,
+    summary: Option<ProductSummary>,
+}
+
 impl Store {
     /// Returns the facts about those of some sites that may not be healthy, by their names.
     pub async fn suspect_sites(
@@ -31,7 +44,7 @@ impl Store {
 
     /// Returns the facts about the sites with the [`value::keys`] `names`.
     pub(super) async fn health_facts(&self, names: &str) -> Result<HashMap<String, HealthFacts>, DatabaseError> {
-        self.read(SELECT, &[&names]).await?.by_key()
+        self.read(SELECT, &[&names]).await?.by_key().map(facts_by_name)
     }
 }
 
@@ -42,5 +55,13 @@ pub(crate) async fn suspects(
     now_ms: i64,
 ) -> Result<HashMap<String, HealthFacts>, DatabaseError> {
     let values = Values::new(&[&names, &(Condition::Works as i64), &now_ms])?;
-    session.run_composed(format!("{SELECT} {SUSPECT}"), values).await?.by_key()
+    session.run_composed(format!("{SELECT} {SUSPECT}"), values).await?.by_key().map(facts_by_name)
+}
+
+fn facts_by_name(rows: HashMap<String, HealthRow>) -> HashMap<String, HealthFacts> {
+    let facts = |HealthRow { started_at_ms, result_started_at_ms, result, summary }| {
+        let checks = summary.as_ref().map(ProductSummary::checks);
+        HealthFacts { started_at_ms, result_started_at_ms, result, checks }
+    };
+    rows.into_iter().map(|(name, row)| (name, facts(row))).collect()
 }

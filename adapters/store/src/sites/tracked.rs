@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use symphony_model::watchlist::{Product, ProductHead, TrackedSite};
+use symphony_prices::watchlist::{Product, ProductHead, TrackedSite};
 use symphony_protocols::sql::DatabaseError;
 
 use crate::query::session::Session;

@@ -2,11 +2,8 @@
 //!
 //! The items of the run are stored already: they have come through the queue before the result.
 
-use symphony_model::{
-    change::Change,
-    item::Item,
-    watchlist::{Check, ProductAlert},
-};
+use symphony_model::{change::Change, item::Item};
+use symphony_prices::watchlist::{Check, ProductAlert};
 use symphony_protocols::sql::DatabaseError;
 
 use crate::alerts::after_check;

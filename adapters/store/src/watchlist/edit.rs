@@ -2,11 +2,8 @@
 
 use std::collections::HashMap;
 
-use symphony_model::{
-    item::Money,
-    records::Token,
-    watchlist::{ExpectedProduct, Product, TrackedSite},
-};
+use symphony_model::{item::Money, records::Token, run::product::ExpectedProduct};
+use symphony_prices::watchlist::{Product, TrackedSite};
 use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use symphony_model::{
     alert::{Recipients, Watch},
     notice::{KeyName, NoticeKind, Phase, Receiver, Subject},
-    watchlist::{
-        OutageCheck, OutageReport, Outages, Product, ProductAlert, ProductRow, ProductSummary, ProductView, TrackedSite,
-    },
+};
+use symphony_prices::watchlist::{
+    OutageCheck, OutageReport, Outages, Product, ProductAlert, ProductRow, ProductSummary, ProductView, TrackedSite,
 };
 use symphony_protocols::sql::DatabaseError;
 

@@ -6,8 +6,8 @@ use serde::Deserialize;
 use symphony_model::{
     alert::Watch,
     item::{Item, Money},
-    watchlist::{History, PriceStep, ProductRow},
 };
+use symphony_prices::watchlist::{History, PriceStep, ProductRow};
 use symphony_protocols::sql::DatabaseError;
 
 use crate::items::matching;

@@ -3,13 +3,11 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use serde::Deserialize;
-use symphony_model::{
-    schedule::{
-        SiteSchedule,
-        round::{self, ResultTimes, RoundMember},
-    },
-    watchlist::TrackedSite,
+use symphony_model::schedule::{
+    SiteSchedule,
+    round::{self, ResultTimes, RoundMember},
 };
+use symphony_prices::watchlist::TrackedSite;
 use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;

@@ -6,8 +6,8 @@ use symphony_model::{
     alert::Rules,
     change::{Change, ChangeQuery},
     item::{Item, weight::Weight},
-    watchlist::{Check, Product, StoredFacts, TrackedSite, strangers},
 };
+use symphony_prices::watchlist::{Check, Product, StoredFacts, TrackedSite, strangers};
 use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history::{self, First};

@@ -5,8 +5,8 @@ use std::{collections::BTreeMap, sync::Arc};
 use symphony_model::{
     alert::{Notice, Rules},
     run::{RunMessage, RunResult},
-    watchlist::{HealthNotice, ProductView, TrackedSite},
 };
+use symphony_prices::watchlist::{HealthNotice, ProductView, TrackedSite};
 
 /// The last message of a tracked product's run, and what its effects depend on.
 pub struct ProductRun<'a> {

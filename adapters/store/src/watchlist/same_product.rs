@@ -6,8 +6,8 @@ use symphony_model::{
     alert::Recipients,
     item::Item,
     notice::{KeyName, Receiver, Subject},
-    watchlist::{HealthNotice, Product, ProductView, TrackedSite},
 };
+use symphony_prices::watchlist::{HealthNotice, Product, ProductView, TrackedSite};
 use symphony_protocols::sql::DatabaseError;
 
 use crate::mails::outbox::Receivers;

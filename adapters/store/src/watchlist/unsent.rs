@@ -5,8 +5,8 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use symphony_model::{
     notice::{KeyName, NoticeKey, Subject},
     records::Token,
-    watchlist::{Outage, TrackedSite},
 };
+use symphony_prices::watchlist::{Outage, TrackedSite};
 use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;

@@ -5,10 +5,9 @@ use std::{
     sync::Arc,
 };
 
-use super::{
-    comparison::{ComparisonSelection, Grouping, SOURCES_MAX},
-    sources::{SourceRole, Sources},
-};
+use symphony_model::listing::sources::{SourceRole, Sources};
+
+use super::{ComparisonSelection, Grouping, SOURCES_MAX};
 
 /// The columns of a valid selection.
 #[derive(Debug)]

@@ -8,17 +8,18 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::{
-    columns::Columns,
-    quotes::{self, Bid, Quote},
-};
-use crate::{
+use symphony_model::{
     change::{
         Candidate,
         product::{Marks, Matching},
     },
     stock::Stock,
     text::fnv,
+};
+
+use super::{
+    columns::Columns,
+    quotes::{self, Bid, Quote},
 };
 
 /// What a comparison is sorted by: a number from the gap, and then the product. The lowest position comes first.

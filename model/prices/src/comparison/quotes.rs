@@ -1,7 +1,8 @@
 //! Decides which offer of a product is the cheapest, and which two are compared.
 
-use super::{columns::Columns, sources::SourceRole};
-use crate::{stock::Stock, text::fnv};
+use symphony_model::{listing::sources::SourceRole, stock::Stock, text::fnv};
+
+use super::columns::Columns;
 
 /// What a comparison needs of an offer.
 ///

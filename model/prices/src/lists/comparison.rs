@@ -12,8 +12,9 @@ use std::{
     fmt,
 };
 
+use symphony_model::{item::Money, text::fold};
+
 use super::{KeylessRows, LastList, ListEffect, judgement::EVIDENCE_ROWS_MAX, price_moves::PriceMoves};
-use crate::{item::Money, text::fold};
 
 /// Longest name or number that is compared, in characters.
 const LABEL_LEN_MAX: usize = 120;

@@ -2,7 +2,7 @@
 
 use std::{borrow::Cow, collections::HashMap, sync::Arc};
 
-use crate::item::Item;
+use symphony_model::item::Item;
 
 /// The fields that a list has columns for. A list that comes late leaves those alone that a newer one has set.
 #[derive(Debug, Default)]

@@ -19,8 +19,9 @@ mod tests;
 mod titles;
 
 use serde::{Deserialize, Serialize};
+use symphony_model::feed::{ColumnRole, ListState};
 
-use super::{ColumnRole, ItemComparison, LastList, ListReading, ListState, PriceList, price_moves::PriceMoves};
+use super::{ItemComparison, LastList, ListReading, PriceList, price_moves::PriceMoves};
 
 /// Most rows that are shown for one difference.
 pub(super) const EVIDENCE_ROWS_MAX: usize = 3;

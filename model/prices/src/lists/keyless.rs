@@ -5,8 +5,9 @@
 
 use std::collections::HashSet;
 
+use symphony_model::{item::Money, text::fnv};
+
 use super::{ItemSummary, comparison::plain};
-use crate::{item::Money, text::fnv};
 
 /// Most clues that are held. They take about 1 MB.
 const CLUES_MAX: usize = 100_000;

@@ -1,9 +1,10 @@
 //! What a feed remembers of its last stored list.
 
 use serde::{Deserialize, Serialize};
+use symphony_model::feed::ColumnRole;
 
 use super::{
-    ColumnRole, EmptyKeyCells, KeyColumn, ListColumn, ListKey, ListReading, PriceList, news::row_fingerprints,
+    EmptyKeyCells, KeyColumn, ListColumn, ListKey, ListReading, PriceList, news::row_fingerprints,
     outline::is_same_name,
 };
 
@@ -25,7 +26,7 @@ pub struct LastList {
     pub fingerprints: Vec<u32>,
     /// SHA-256 of its file.
     pub sha256: Option<String>,
-    /// The [version](crate::change::reading) that has read it; none up to release 0.2.1.
+    /// The [version](symphony_model::change::reading) that has read it; none up to release 0.2.1.
     pub reader: Option<u32>,
     /// In a feed of changes: another version has read the items from before this time.
     pub reader_since_ms: Option<i64>,

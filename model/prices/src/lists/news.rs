@@ -5,8 +5,12 @@ mod tests;
 
 use std::collections::{BTreeSet, HashMap};
 
-use super::{LastList, ListReport, ListState, PriceList, RowProblem, link::is_path_of_link};
-use crate::text::fnv;
+use symphony_model::{
+    feed::{ListState, link::is_path_of_link},
+    text::fnv,
+};
+
+use super::{LastList, ListReport, PriceList, RowProblem};
 
 /// Why a list is worth a notice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

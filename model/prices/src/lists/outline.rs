@@ -1,8 +1,7 @@
 //! The shape of a price list, apart from its items. The reader writes it, and [`super::judge`] compares two of them.
 
 use serde::{Deserialize, Serialize};
-
-use crate::text::fold;
+use symphony_model::text::fold;
 
 /// The shape of a list, or of one of its sheets. The database stores this as JSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -4,8 +4,9 @@
 //! and €40 → €11 does not. *Most* prices jump if more than half of the compared ones do, and at least two: 6 of 10 are
 //! enough, but neither 5 of 10 nor 1 of 1.
 
+use symphony_model::item::Money;
+
 use super::{SampledRow, judgement::EVIDENCE_ROWS_MAX};
-use crate::item::Money;
 
 /// A price that is multiplied or divided by this much has jumped. A clearance sale stays below it.
 const JUMP_FACTOR: i64 = 4;

@@ -3,9 +3,13 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use symphony_model::{
+    alert::Percentages,
+    feed::{ColumnRole, ExportCells},
+    number::NumberColumns,
+};
 
-use super::{ColumnRole, ExportCells, outline::ListOutline};
-use crate::{alert::Percentages, number::NumberColumns};
+use super::outline::ListOutline;
 
 /// The choices that were made for a whole list. The database stores this as JSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,12 +1,13 @@
 //! Decides what becomes of a price list.
 
 use serde::Deserialize;
-
-use super::{ListEffect, ListState, PriceList, link::feed_of_path};
-use crate::{
+use symphony_model::{
     clock::is_far_ahead,
+    feed::{ListState, link::feed_of_path},
     run::{RunFinding, RunResult},
 };
+
+use super::{ListEffect, PriceList};
 
 /// A modification time that is further ahead of the list's arrival is wrong, and must not block all later lists.
 const AHEAD_MAX_MS: i64 = 24 * 3600 * 1000;
@@ -123,13 +124,6 @@ impl ListVersion {
                 ListState::Stored => self.newer(feed).any(|other| !other.has_file || !other.changes_only),
                 ListState::Waiting | ListState::Held | ListState::Accepted | ListState::Storing => false,
             }
-    }
-}
-
-impl ListState {
-    /// Returns whether an operator may give a list another state. Only one whose numbers they have seen can be accepted.
-    pub fn may_become(self, decision: Self) -> bool {
-        self == Self::Held || (self == Self::Refused && decision != Self::Accepted)
     }
 }
 

@@ -17,23 +17,23 @@
 //! 4. The cause says "S is sold out", which does not explain that event. So `offer_change` makes up the change "M, €40
 //!    → €50" for the alert to show. It is stored only with the alert.
 
+use symphony_model::{
+    alert::{Event, Limit, OfferMove, PriceMove, Rule, Scope},
+    change::{Change, ChangeKind, ChangedValues},
+    item::Money,
+    run::product::{ProblemCause, titles::is_same_title},
+    stock::Stock,
+    update::Raised,
+};
+
 use super::{
     check_log::{Effect, LoggedCheck, split_after},
     facts::Check,
     history::EarlierPrices,
-    offer::ProductOffer,
+    offer::{ProductOffer, is_about_other_offer},
     product::Product,
     step::{PriceStep, StepKind},
-    titles::is_same_title,
     verdict::Verdict,
-};
-use crate::{
-    alert::{Event, Limit, OfferMove, PriceMove, Rule, Scope},
-    change::{Change, ChangeKind, ChangedValues},
-    item::{Doubt, Money},
-    run::product::ProblemCause,
-    stock::Stock,
-    update::Raised,
 };
 
 impl Product {
@@ -192,7 +192,7 @@ impl Product {
         let mut events: Vec<_> = candidates.filter(is_decided_here).filter(is_raised).collect();
 
         // A used piece or a price for members that takes the place of the ordinary offer is no fall.
-        let is_special_offer = cause.values.doubts.get("price").is_some_and(Doubt::is_about_other_offer);
+        let is_special_offer = cause.values.doubts.get("price").is_some_and(is_about_other_offer);
         let had_ordinary_offer = self.summary.offer.is_some() && !self.summary.is_price_doubted;
         if is_special_offer && had_ordinary_offer {
             events.retain(|event| !matches!(event, Event::AnyFall | Event::PriceFell | Event::Target));

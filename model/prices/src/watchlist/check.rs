@@ -2,6 +2,15 @@
 //!
 //! This happens when the run has ended, because only then all variants have their new prices.
 
+use symphony_model::{
+    alert::Limit,
+    run::{
+        RunResult,
+        product::{Failure, ProblemCause},
+    },
+    update::Raised,
+};
+
 use super::{
     check_log::{Effect, LoggedCheck},
     facts::Check,
@@ -9,14 +18,6 @@ use super::{
     offer::ProductOffer,
     product::Product,
     site::TrackedSite,
-};
-use crate::{
-    alert::Limit,
-    run::{
-        RunResult,
-        product::{Failure, ProblemCause},
-    },
-    update::Raised,
 };
 
 impl Product {

@@ -3,8 +3,7 @@
 use std::collections::HashSet;
 
 use serde::{Deserialize, Serialize};
-
-use crate::change::Change;
+use symphony_model::change::Change;
 
 /// Most checks, and most renumberings, that are remembered.
 const ENTRIES_MAX: usize = 1000;

@@ -1,12 +1,13 @@
 //! The inputs of a check.
 
-use super::site::TrackedSite;
-use crate::{
+use symphony_model::{
     alert::Rule,
     change::Change,
     item::Item,
     run::{RunResult, product::SettingsHashes},
 };
+
+use super::site::TrackedSite;
 
 /// A run of a tracked product's site.
 pub struct Check<'a> {

@@ -9,12 +9,12 @@
 //! fails at 8:00. Its retries at 8:05 and 8:20 confirm nothing, but the check at 9:00 does.
 
 use serde::{Deserialize, Serialize};
-
-use super::site::TrackedSite;
-use crate::run::{
+use symphony_model::run::{
     RunResult,
     product::{Failure, ProblemCause},
 };
+
+use super::site::TrackedSite;
 
 /// A failure that lasts this long is confirmed, however long the product's interval is.
 const CONFIRMED_AFTER_MAX_MS: i64 = 18 * 3_600_000;
@@ -27,7 +27,7 @@ const CHECKS_MAX: u32 = 12;
 /// The database stores this as JSON. Release 0.2.2 reads the same JSON, and drops the members that it does not know
 /// when it writes the row. Those members therefore need a default.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Failing {
+pub(super) struct Failing {
     /// The failure of the latest check.
     pub(super) failure: Failure,
     /// Start of the last check before the series.
@@ -47,7 +47,7 @@ pub(crate) struct Failing {
     #[serde(rename = "is_repeated")]
     pub(super) is_confirmed: bool,
     /// Whether the product counts as gone: its page is confirmed to be missing, or the page lacks the chosen variant.
-    pub(crate) is_gone: bool,
+    pub(super) is_gone: bool,
     #[serde(flatten)]
     pub(super) notice: OutageNotice,
     /// Whether the latest check has found a similar title at a lower price, about which the user is asked. That question

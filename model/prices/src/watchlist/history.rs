@@ -6,6 +6,7 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
+use symphony_model::{alert::PriceMove, item::Money};
 
 use super::{
     check_log::{Effect, LoggedCheck},
@@ -14,7 +15,6 @@ use super::{
     recent::{Gap, PriceRange, RecentPrices},
     step::{PriceStep, StepKind},
 };
-use crate::{alert::PriceMove, item::Money};
 
 /// Most steps that are kept. The oldest go first, but the lowest price stays.
 const STEPS_MAX: usize = 1000;

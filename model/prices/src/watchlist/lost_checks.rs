@@ -2,15 +2,16 @@
 
 use std::collections::HashSet;
 
+use symphony_model::{
+    change::{Change, ChangeKind},
+    update::Raised,
+};
+
 use super::{
     check_log::{LoggedCheck, split_after, split_into_checks},
     facts::Check,
     offer::ProductOffer,
     product::Product,
-};
-use crate::{
-    change::{Change, ChangeKind},
-    update::Raised,
 };
 
 impl Product {

@@ -3,14 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use url::Url;
-
-use super::titles::words;
-use crate::{
+use symphony_model::{
     change::{Change, ChangeKind},
-    item::{Doubt, Item, Money},
+    item::{Doubt, Item, Money, Reason},
+    run::product::titles::words,
     stock::{self, Stock},
 };
+use url::Url;
 
 /// Price and stock of one variant.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -141,4 +140,9 @@ pub(super) fn named_in<'a>(named: &BTreeSet<String>, items: &'a [Item]) -> Optio
 /// Returns whether a text is a word, a number or a measure such as `120x80cm`.
 fn is_word(text: &str) -> bool {
     text.trim_end_matches(char::is_alphabetic).chars().all(|char| char.is_numeric() || char == 'x')
+}
+
+/// Returns whether a price in doubt is read rightly, but is not that of a new piece for everybody.
+pub(super) fn is_about_other_offer(doubt: &Doubt) -> bool {
+    matches!(doubt.reason, Reason::Used | Reason::Conditional)
 }

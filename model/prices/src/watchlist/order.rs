@@ -4,9 +4,9 @@ use std::{borrow::Borrow, cmp::Reverse};
 
 use schemars::JsonSchema;
 use serde::Deserialize;
+use symphony_model::{health::Health, text::fold};
 
 use super::{selection::sort, view::ProductView};
-use crate::{health::Health, text::fold};
 
 /// An order of the watchlist. Products that lack its value come last.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]

@@ -18,6 +18,8 @@ mod tests;
 
 use std::collections::BTreeSet;
 
+use symphony_model::{item::Money, notice::Phase, run::product::ProblemCause};
+
 pub(super) use self::record::OutageKind;
 pub use self::record::{Outage, OutageId};
 use super::{
@@ -26,7 +28,6 @@ use super::{
     product::{Product, ProductSummary},
     view::ProductRow,
 };
-use crate::{item::Money, notice::Phase, run::product::ProblemCause};
 
 /// A notice about the health of products.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,17 +5,17 @@
 //! days in a row, and then about once a week.
 
 use serde::{Deserialize, Serialize};
+use symphony_model::{
+    run::product::{PICTURE_WAIT_MAX_MS, is_same_picture},
+    text::fnv,
+};
 
-use super::product::{ExpectedProduct, Product};
-use crate::text::fnv;
+use super::product::Product;
 
 /// The wait after each of the first `FIRST_FAILURES` failures. It is below a day, so that the next daily check makes
 /// the attempt.
 const FIRST_WAIT_MS: i64 = 20 * 3600 * 1000;
 const FIRST_FAILURES: u32 = 5;
-
-/// The wait after later failures. Each attempt costs a write, and some pictures never come.
-const LATER_WAIT_MS: i64 = 7 * 24 * 3600 * 1000;
 
 /// The next attempt at a picture that has failed.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
@@ -36,7 +36,7 @@ impl Product {
         }
 
         let failures = before.map_or(1, |retry| retry.failures.saturating_add(1));
-        let wait_ms = if failures <= FIRST_FAILURES { FIRST_WAIT_MS } else { LATER_WAIT_MS };
+        let wait_ms = if failures <= FIRST_FAILURES { FIRST_WAIT_MS } else { PICTURE_WAIT_MAX_MS };
         self.baseline.picture_retry = Some(PictureRetry { failures, at_ms: now_ms.saturating_add(wait_ms) });
     }
 
@@ -47,23 +47,10 @@ impl Product {
     }
 }
 
-impl ExpectedProduct {
-    /// Returns whether a check should fetch the picture at `url`.
-    pub fn wants_picture(&self, url: &str, now_ms: i64) -> bool {
-        let is_known = self.picture_source.as_deref().is_some_and(|known| is_same_picture(known, url));
-        // A time beyond the longest wait comes from a clock that was ahead.
-        let is_due = |at_ms: i64| !(1..=LATER_WAIT_MS).contains(&at_ms.saturating_sub(now_ms));
-        !is_known || self.picture_retry_at_ms.is_some_and(is_due)
-    }
-}
-
-/// Compares two URLs without their queries, which shops vary.
-fn is_same_picture(one: &str, other: &str) -> bool {
-    one.split('?').next() == other.split('?').next()
-}
-
 #[cfg(test)]
 mod tests {
+    use symphony_model::run::product::ExpectedProduct;
+
     use super::*;
 
     const DAY_MS: i64 = 24 * 3600 * 1000;

@@ -2,8 +2,7 @@
 
 use schemars::JsonSchema;
 use serde::Serialize;
-
-use crate::{
+use symphony_model::{
     item::Money,
     run::product::{Failure, ProblemCause},
 };

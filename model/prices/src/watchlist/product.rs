@@ -4,25 +4,24 @@
 
 use std::collections::BTreeSet;
 
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use symphony_model::{
+    change::product,
+    gtin,
+    health::{CheckOutcome, ProductChecks},
+    item::{Item, Money},
+    run::product::{ExpectedProduct, Identity, ProblemCause, SettingsHashes},
+};
 
 use super::{
     check_log::{CheckLog, LoggedCheck},
     failing::Failing,
     history::History,
-    identity::Identity,
-    offer::ProductOffer,
+    offer::{ProductOffer, is_about_other_offer},
     outage::OutageKind,
     picture::PictureRetry,
     recent::RecentPrices,
     site::TrackedSite,
-};
-use crate::{
-    change::product,
-    gtin,
-    item::{Item, Money},
-    run::product::{ProblemCause, SettingsHashes},
 };
 
 /// A tracked product. Each field is a column.
@@ -49,7 +48,7 @@ pub struct ProductSummary {
     pub(super) item_url: Option<String>,
     /// The offer at the last good check, with the last known price.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) offer: Option<ProductOffer>,
+    pub(super) offer: Option<ProductOffer>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_price_doubted: bool,
     /// Whether the doubt is that the price is for a used piece, or only for some buyers.
@@ -80,12 +79,12 @@ pub struct ProductSummary {
     pub(super) mpn: Option<String>,
     /// Time between checks.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) every_ms: Option<i64>,
+    pub(super) every_ms: Option<i64>,
     /// Changes with the picture.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) picture: Option<u32>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) failing: Option<Failing>,
+    pub(super) failing: Option<Failing>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) question: Option<Question>,
 }
@@ -137,25 +136,6 @@ pub struct ProductBaseline {
     /// Set while the picture from there has failed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) picture_retry: Option<PictureRetry>,
-}
-
-/// What a scraper should find at the address of a tracked product.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct ExpectedProduct {
-    /// Null if any product is accepted.
-    pub identity: Option<Identity>,
-    /// The scraper repeats these in its result.
-    pub settings: SettingsHashes,
-    /// Whether the user has changed how the price is read, so that another price is a correction.
-    pub is_correction: bool,
-    /// Number of the failed checks since the last good one.
-    pub failures: u32,
-    /// Where the picture was last sought.
-    pub picture_source: Option<String>,
-    /// When it is tried again, if it has failed.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub picture_retry_at_ms: Option<i64>,
 }
 
 impl Product {
@@ -256,7 +236,7 @@ impl Product {
             summary.item_url = Some(item.url.clone());
             let doubt = item.doubts().remove("price");
             summary.is_price_doubted = doubt.is_some();
-            summary.is_other_offer = doubt.is_some_and(|doubt| doubt.is_about_other_offer());
+            summary.is_other_offer = doubt.as_ref().is_some_and(is_about_other_offer);
             summary.gtin = gtin::from_item(item);
             summary.mpn = product::mpn(item);
         }
@@ -293,6 +273,17 @@ impl Product {
 }
 
 impl ProductSummary {
+    /// Returns the facts from which the product's health follows.
+    pub fn checks(&self) -> ProductChecks {
+        let outcome = match &self.failing {
+            Some(failing) if failing.is_gone => CheckOutcome::Gone,
+            Some(_) => CheckOutcome::Failed,
+            None if self.offer.is_none() => CheckOutcome::Unchecked,
+            None => CheckOutcome::Found,
+        };
+        ProductChecks { outcome, every_ms: self.every_ms }
+    }
+
     pub(super) fn cause(&self) -> Option<ProblemCause> {
         self.failing.as_ref().map(|failing| failing.failure.cause)
     }

@@ -1,23 +1,23 @@
 //! Decides which product and which variant a check has seen, and whether their price can be trusted.
 
+use symphony_model::{
+    change::ChangeKind,
+    item::{Item, Money, Source},
+    run::{
+        RunResult,
+        product::{Failure, Identity, ProblemCause, ProductResult},
+    },
+};
+
 use super::{
     check_log::{CheckLog, Renumbering},
     facts::Check,
     history::History,
-    identity::Identity,
     offer::{self, ProductOffer},
     product::Product,
     renumbering::ChosenVariant,
     site::TrackedSite,
     variant_label,
-};
-use crate::{
-    change::ChangeKind,
-    item::{Item, Money, Source},
-    run::{
-        RunResult,
-        product::{Failure, ProblemCause, ProductResult},
-    },
 };
 
 impl Product {

@@ -7,14 +7,13 @@
 //! For example, "Shirt, M" at €20 had the id 17. The page now has "Shirt, M" at €22 with the id 31, and "Shirt, L" with
 //! the id 32. The product follows id 31.
 
-use super::{
-    offer::named_in,
-    titles::{is_jump, is_same_title, words},
-};
-use crate::{
+use symphony_model::{
     gtin,
     item::{Item, Money},
+    run::product::titles::{is_jump, is_same_title, words},
 };
+
+use super::offer::named_in;
 
 /// The chosen variant, as it was last seen.
 pub(super) struct ChosenVariant<'a> {

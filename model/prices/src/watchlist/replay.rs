@@ -6,15 +6,19 @@
 
 use std::collections::HashSet;
 
+use symphony_model::{
+    change::Change,
+    item::Item,
+    run::product::{Identity, ProblemCause},
+};
+
 use super::{
     check_log::{CheckLog, Effect, LoggedCheck, split_after, split_into_checks},
     facts::StoredFacts,
-    identity::Identity,
     offer::{ProductOffer, VariantOffers},
     product::Product,
     site::TrackedSite,
 };
-use crate::{change::Change, item::Item, run::product::ProblemCause};
 
 impl Product {
     /// Returns the product of a site that may have been read before.

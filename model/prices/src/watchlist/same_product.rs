@@ -5,14 +5,15 @@
 
 use std::collections::BTreeSet;
 
+use symphony_model::{
+    item::Money,
+    run::{RunResult, product::ProblemCause},
+};
+
 use super::{
     facts::Check,
     offer::named_by,
     product::{Product, ProductBaseline, ProductSummary, Question},
-};
-use crate::{
-    item::Money,
-    run::{RunResult, product::ProblemCause},
 };
 
 /// A title that comes and goes within this time is asked about once.

@@ -4,16 +4,16 @@ use std::{borrow::Borrow, collections::HashMap};
 
 use schemars::JsonSchema;
 use serde::Deserialize;
-
-use super::{
-    verdict::{Rating, Verdict},
-    view::{OtherOffer, ProductView},
-};
-use crate::{
+use symphony_model::{
     change::product::{Marks, Matching, Numbers},
     health::Health,
     item::Money,
     text::fold,
+};
+
+use super::{
+    verdict::{Rating, Verdict},
+    view::{OtherOffer, ProductView},
 };
 
 /// A price is near its target up to this much above it, in hundredths of a percent.

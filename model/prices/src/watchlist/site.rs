@@ -1,8 +1,7 @@
 //! The site of a tracked product.
 
 use serde_json::{Value, json};
-
-use crate::{
+use symphony_model::{
     definition::{Definition, Kind, SiteTable, State},
     page_url,
     run::product::SettingsHashes,

@@ -2,9 +2,9 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use symphony_model::item::Money;
 
 use super::offer::ProductOffer;
-use crate::item::Money;
 
 /// From this time on, the product had this price.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -19,8 +19,14 @@
 
 use std::collections::HashSet;
 
-use super::{site::TrackedSite, titles::is_reworded};
-use crate::{change::Change, item::Item, page_url, run::UnreadItem};
+use symphony_model::{
+    change::Change,
+    item::Item,
+    page_url,
+    run::{UnreadItem, product::titles::is_reworded},
+};
+
+use super::site::TrackedSite;
 
 /// Returns the ids of the items that are not the product. `items` are those that are not gone, of which the last run has
 /// missed the `unread` ones.

@@ -1,6 +1,6 @@
 //! Reads a target price as people type it.
 
-use crate::{item::Money, price::typed_amount, text::fold};
+use symphony_model::{item::Money, price::typed_amount, text::fold};
 
 /// Signs and words, with the currencies that each may stand for.
 const NAMES: [(&[&str], &[&str]); 14] = [

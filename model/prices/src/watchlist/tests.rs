@@ -6,18 +6,19 @@ mod verdicts;
 use std::collections::HashMap;
 
 use serde_json::{Value, json};
-
-use super::*;
-use crate::{
+use symphony_model::{
     alert::{Event, Limit, Rule, Rules, Scope},
     change::{Change, ChangeKind, ChangedValues, MessageKind},
+    health::Health,
     item::{Item, Money},
     run::{
         RunResult,
-        product::{ProblemCause, ProductResult},
+        product::{Identity, ProblemCause, ProductResult},
     },
     update::Update,
 };
+
+use super::*;
 
 const DAY_MS: i64 = 86_400_000;
 
@@ -424,7 +425,7 @@ fn a_product_that_was_stored_after_a_redirect_is_a_stranger() {
         TrackedSite::from_settings("s", &json!({"start": ["https://a.example/Bike"], "products_only": true})).unwrap();
     let mut old = Tracked::default();
     old.store(["Bike", "Bell"].map(|name| item(name, &format!("https://a.example/{name}"), name, &json!({}))).into());
-    let unread = [crate::run::UnreadItem { id: "Bell".into(), is_start: false }];
+    let unread = [symphony_model::run::UnreadItem { id: "Bell".into(), is_start: false }];
     assert_eq!(strangers(&site, &old.items, &old.changes, &unread), ["Bell".to_owned()].into());
     assert_eq!(strangers(&site, &old.items[1..], &old.changes, &[]), ["Bell".to_owned()].into());
     assert!(strangers(&site, &old.items, &old.changes, &[]).is_empty());

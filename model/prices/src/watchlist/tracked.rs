@@ -1,13 +1,13 @@
 //! A tracked product with the two definitions that it owns. A change of both is one decision, and one transaction.
 
 use serde_json::{Value, json};
-use url::Url;
-
-use super::{site::TrackedSite, target::target_text, view::ProductAlert};
-use crate::{
+use symphony_model::{
     definition::{Catalog, Definition, Expected, Kind, Refusal, RuleTable, SiteTable, name_key},
     shop,
 };
+use url::Url;
+
+use super::{site::TrackedSite, target::target_text, view::ProductAlert};
 
 /// A tracked product, as the author of a change has seen it.
 #[derive(Clone, Copy, Debug)]
@@ -18,7 +18,7 @@ pub struct TrackedProduct<'a> {
     pub settings: &'a SiteTable,
     /// Version of the site's settings.
     pub version: u64,
-    /// The product's alert, even a paused one. See [`crate::definition::Claim`].
+    /// The product's alert, even a paused one. See [`symphony_model::definition::Claim`].
     pub rule: Option<&'a Definition>,
 }
 
@@ -33,8 +33,8 @@ impl TrackedProduct<'_> {
         let mut table = self.rule.map(|rule| RuleTable::from(&rule.settings)).unwrap_or_default();
         table.name = Some(self.rule_name().to_owned());
         table.site = Some(self.site.name.clone());
-        table.set_conditions(alert);
-        table.make_per_product();
+        set_conditions(&mut table, alert);
+        make_per_product(&mut table);
         table
     }
 
@@ -69,26 +69,24 @@ impl TrackedProduct<'_> {
     }
 }
 
-impl RuleTable {
-    /// Takes the conditions of an alert. The recipients stay, and so do the percentages that the alert leaves out.
-    pub fn set_conditions(&mut self, alert: &ProductAlert) {
-        self.price_below = None;
-        self.target = alert.target.as_ref().map(target_text);
-        self.price_fell = alert.least_fall.map(|least| json!(format!("{least}%"))).or(self.price_fell.take());
-        self.price_fell.take_if(|least| !alert.falls || is_zero(least));
-        self.any_fall = Some(alert.falls && self.price_fell.is_none());
-        self.price_rose = alert.rises.then(|| self.price_rose.take().unwrap_or(json!(0)));
-        self.back_in_stock = Some(alert.back_in_stock);
-    }
+/// Gives a rule the conditions of an alert. The recipients stay, and so do the percentages that the alert leaves out.
+pub fn set_conditions(rule: &mut RuleTable, alert: &ProductAlert) {
+    rule.price_below = None;
+    rule.target = alert.target.as_ref().map(target_text);
+    rule.price_fell = alert.least_fall.map(|least| json!(format!("{least}%"))).or(rule.price_fell.take());
+    rule.price_fell.take_if(|least| !alert.falls || is_zero(least));
+    rule.any_fall = Some(alert.falls && rule.price_fell.is_none());
+    rule.price_rose = alert.rises.then(|| rule.price_rose.take().unwrap_or(json!(0)));
+    rule.back_in_stock = Some(alert.back_in_stock);
+}
 
-    /// Turns a rule for each item into the alert of a product.
-    pub fn make_per_product(&mut self) {
-        self.target = self.price_below.take().or(self.target.take());
-        if self.price_fell.take_if(|least| is_zero(least)).is_some() {
-            self.any_fall = Some(true);
-        }
-        self.per_product = Some(true);
+/// Turns a rule for each item into the alert of a product.
+pub fn make_per_product(rule: &mut RuleTable) {
+    rule.target = rule.price_below.take().or(rule.target.take());
+    if rule.price_fell.take_if(|least| is_zero(least)).is_some() {
+        rule.any_fall = Some(true);
     }
+    rule.per_product = Some(true);
 }
 
 fn is_zero(percentage: &Value) -> bool {

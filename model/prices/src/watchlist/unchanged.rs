@@ -1,15 +1,15 @@
 //! Recognises a check that changes nothing, without the product's history. Most checks are of that kind.
 
 use serde::Deserialize;
+use symphony_model::{item::Money, run::product::ExpectedProduct};
 
 use super::{
     check_log::{Effect, LoggedCheck},
     facts::Check,
     history::History,
-    product::{ExpectedProduct, Product, ProductBaseline, ProductSummary},
+    product::{Product, ProductBaseline, ProductSummary},
     site::TrackedSite,
 };
-use crate::item::Money;
 
 /// A stored product without its history. It cannot be saved.
 #[derive(Clone, Debug, Deserialize)]

@@ -1,6 +1,6 @@
 //! Names a variant before its product is tracked. The ids of items depend on their site, so those of a preview differ.
 
-use crate::item::Item;
+use symphony_model::item::Item;
 
 /// Returns the shortest label that only this one of the `variants` has; none if another is just like it.
 pub fn variant_label(variant: &Item, variants: &[Item]) -> Option<String> {

@@ -4,9 +4,9 @@ use std::cmp::Ordering;
 
 use schemars::JsonSchema;
 use serde::Serialize;
+use symphony_model::{alert::CLEAR_DIFFERENCE, item::Money};
 
 use super::recent::PriceRange;
-use crate::{alert::CLEAR_DIFFERENCE, item::Money};
 
 /// Whether a price is worth paying.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]

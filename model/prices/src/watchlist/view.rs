@@ -2,18 +2,18 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use super::{
-    history::History, problem::ProductProblem, product::ProductSummary, recent::RecentPrices, site::TrackedSite,
-    titles::is_same_title, verdict::Verdict,
-};
-use crate::{
+use symphony_model::{
     alert::{Event, Limit, Rule, Watch},
     change::{Change, ChangeKind, product::Numbers},
     health::{Health, SourceHealth},
-    item::{Doubt, Money},
-    run::product::{Failure, ProblemCause},
+    item::Money,
+    run::product::{Failure, ProblemCause, titles::is_same_title},
     stock::Stock,
+};
+
+use super::{
+    history::History, offer::is_about_other_offer, problem::ProductProblem, product::ProductSummary,
+    recent::RecentPrices, site::TrackedSite, verdict::Verdict,
 };
 
 /// A stored product with the time of its last check.
@@ -162,7 +162,8 @@ impl ProductRow {
     }
 
     fn health(&self, site: &TrackedSite, now_ms: i64) -> Health {
-        let health = SourceHealth::from_product(&self.summary, self.last_check_at_ms, site.wanted_at_ms, now_ms);
+        let health =
+            SourceHealth::from_product(self.summary.checks(), self.last_check_at_ms, site.wanted_at_ms, now_ms);
         health.paused_if(site.is_paused).word()
     }
 
@@ -232,7 +233,7 @@ impl ProductView {
     pub fn verdict_after(&self, change: &Change) -> Option<Verdict> {
         let values = &change.values;
         let is_sold_out = values.stock == Some(Stock::OutOfStock) && !values.doubts.contains_key("availability");
-        let is_other_offer = values.doubts.get("price").is_some_and(Doubt::is_about_other_offer);
+        let is_other_offer = values.doubts.get("price").is_some_and(is_about_other_offer);
         let price =
             values.price.as_ref().filter(|_| change.kind != ChangeKind::Gone && !is_sold_out && !is_other_offer)?;
         if self.item_id.as_ref() == Some(&change.item_id) || is_same_title(&self.shop_title, &values.title) {

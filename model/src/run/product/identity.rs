@@ -51,7 +51,7 @@ pub struct Identity {
     #[serde(skip_serializing_if = "Option::is_none")]
     crossed_out: Option<Money>,
     /// The titles of the variants.
-    pub(super) titles: BTreeSet<String>,
+    pub titles: BTreeSet<String>,
     /// The titles that the product has had before, the latest first. They return at the end of a campaign.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     former_titles: Vec<String>,
@@ -84,7 +84,7 @@ impl Identity {
         Self { price: prices.next(), other_prices: prices.collect(), ..identity }
     }
 
-    pub(super) fn from_title(title: &str, url: &str) -> Self {
+    pub fn from_title(title: &str, url: &str) -> Self {
         Self { titles: [title.to_owned()].into(), pages: [url.to_owned()].into(), ..Self::default() }
     }
 
@@ -123,7 +123,7 @@ impl Identity {
     }
 
     /// Returns the price of another identity if that may be this product in a sale, under a title with a campaign.
-    pub(super) fn possible_sale<'a>(&self, other: &'a Self) -> Option<&'a Money> {
+    pub fn possible_sale<'a>(&self, other: &'a Self) -> Option<&'a Money> {
         let is_cheaper = self.price_change(other).is_some_and(i64::is_negative);
         other.price.as_ref().filter(|_| is_cheaper && self.any_titles(other, resembles))
     }
@@ -138,7 +138,7 @@ impl Identity {
         later.crossed_out.as_ref().is_some_and(|crossed_out| known.any(|price| price.is_same(crossed_out)))
     }
 
-    pub(super) fn shares_title(&self, other: &Self) -> bool {
+    pub fn shares_title(&self, other: &Self) -> bool {
         !self.titles.is_disjoint(&other.titles)
     }
 
@@ -166,7 +166,7 @@ impl Identity {
 
     /// Takes the identity of the latest check, and keeps the numbers and titles that may return. A new SKU counts only
     /// when a price has confirmed it, because a successor may first appear without one.
-    pub(super) fn follow(&mut self, latest: Self) {
+    pub fn follow(&mut self, latest: Self) {
         let is_renumbered = !self.skus.is_empty() && !latest.skus.is_empty() && self.skus.is_disjoint(&latest.skus);
         let is_unconfirmed = self.price.is_some() && self.price_change(&latest).is_none();
         if is_renumbered && is_unconfirmed && self.gtins.is_disjoint(&latest.gtins) && self.matches(&latest) {

@@ -64,13 +64,13 @@ const SEPARATORS: [char; 11] = ['-', '–', '—', '|', ':', ',', '!', '(', ')',
 const FIRST_IDEOGRAPH: char = '\u{2e80}';
 
 /// Returns whether a change of the price, in hundredths of a percent, hints at another product.
-pub(super) fn is_jump(price_change: Option<i64>) -> bool {
+pub fn is_jump(price_change: Option<i64>) -> bool {
     price_change.is_some_and(|change| change.abs() > PRICE_JUMP_BASIS_POINTS)
 }
 
 /// Returns whether two titles differ only in case, accents, a known campaign and the word "sale". "Galaxy S24+" is not
 /// "Galaxy S24".
-pub(super) fn is_same_title(old: &str, new: &str) -> bool {
+pub fn is_same_title(old: &str, new: &str) -> bool {
     let parts = |title: &str| -> Vec<String> {
         let title = without_campaign(title);
         let parts = title.split_whitespace().map(|part| part.trim_matches(SEPARATORS));
@@ -82,7 +82,7 @@ pub(super) fn is_same_title(old: &str, new: &str) -> bool {
 
 /// Returns whether two titles name one product. A relative, such as "Camera case" or "Kettle 2", looks like a reworded title,
 /// so the price must bear it out. `price_change` is in hundredths of a percent.
-pub(super) fn is_reworded(old: &str, new: &str, has_moved: bool, price_change: Option<i64>) -> bool {
+pub fn is_reworded(old: &str, new: &str, has_moved: bool, price_change: Option<i64>) -> bool {
     let old = lasting_words(old);
     let new = lasting_words(new);
     let has_digit = |word: &String| word.contains(char::is_numeric);
@@ -96,19 +96,19 @@ pub(super) fn is_reworded(old: &str, new: &str, has_moved: bool, price_change: O
 }
 
 /// Returns whether the new title is the old one with further words. A further number may be that of a successor.
-pub(super) fn has_gained_words(old: &str, new: &str) -> bool {
+pub fn has_gained_words(old: &str, new: &str) -> bool {
     let old = lasting_words(old);
     let new = lasting_words(new);
     old.is_subset(&new) && !new.difference(&old).any(|word| word.contains(char::is_numeric))
 }
 
 /// Returns whether the new title may be the old one with a campaign, in whichever language. It may as well be a relative.
-pub(super) fn resembles(old: &str, new: &str) -> bool {
+pub fn resembles(old: &str, new: &str) -> bool {
     share_words(&lasting_words(old), &lasting_words(new), RESEMBLING_WORDS_PERCENT)
 }
 
 /// Returns the words and the numbers of a title. "1.7L" has those of "1,7 l".
-pub(super) fn words(title: &str) -> BTreeSet<String> {
+pub fn words(title: &str) -> BTreeSet<String> {
     let chars: Vec<_> = fold(title).chars().collect();
     let is_one_word = |one: &char, next: &char| {
         let are_letters = one.is_alphabetic() && next.is_alphabetic() && *one.max(next) < FIRST_IDEOGRAPH;

@@ -6,11 +6,8 @@ mod sheet;
 use std::ops::ControlFlow;
 
 use bytes::Bytes;
-use symphony_model::{
-    feed::{FeedMemory, FeedSettings, KeylessRows, ListReading, ListReport, ListSample, RowProblem},
-    item::Item,
-    number::NumberColumns,
-};
+use symphony_model::{feed::FeedSettings, item::Item, number::NumberColumns};
+use symphony_prices::lists::{FeedMemory, KeylessRows, ListReading, ListReport, ListSample, RowProblem};
 use time::OffsetDateTime;
 
 use self::sheet::Sheet;

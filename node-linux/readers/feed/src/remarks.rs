@@ -2,11 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use symphony_model::{
-    alert::Percentages,
-    feed::{ColumnRole, ListReport},
-    text::with_separators,
-};
+use symphony_model::{alert::Percentages, feed::ColumnRole, text::with_separators};
+use symphony_prices::lists::ListReport;
 
 /// What is doubtful about a row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -2,7 +2,8 @@
 
 use serde_json::{Value, json};
 use symphony_feed::{Scope, check};
-use symphony_model::{feed::ListReport, item::Item};
+use symphony_model::item::Item;
+use symphony_prices::lists::ListReport;
 
 use crate::reading;
 

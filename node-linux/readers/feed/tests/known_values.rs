@@ -10,12 +10,12 @@ use serde_json::json;
 use symphony_model::{
     alert::{LimitSearch, LimitSources, MutedCause, MutedLimits, MutedSearch, NumberLimit, Rule, Rules},
     change::MessageKind,
-    feed::FeedMemory,
     item::Item,
     number::{ListNumbers, NumberColumns},
     table::Cell,
     update::Update,
 };
+use symphony_prices::lists::FeedMemory;
 
 use crate::reading::{Read, read_next};
 

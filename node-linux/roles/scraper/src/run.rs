@@ -22,7 +22,11 @@ use std::{
 };
 
 use symphony_config::{Scraper, Site};
-use symphony_model::{run::RunResult, schedule::Cadence, watchlist::ExpectedProduct, work::Routine};
+use symphony_model::{
+    run::{RunResult, product::ExpectedProduct},
+    schedule::Cadence,
+    work::Routine,
+};
 use symphony_protocols::{broker::Broker, task, tls::Tls, unix_time::now_ms};
 use tokio::{
     sync::{Notify, watch},

@@ -8,8 +8,8 @@ use symphony_model::{
     records::Token,
     run::{RunMessage, RunResult},
     schedule::SiteSchedule,
-    watchlist::{HealthNotice, ProductView},
 };
+use symphony_prices::watchlist::{HealthNotice, ProductView};
 use symphony_store::{DatabaseError, ProductRun, Products, RunReport, Store};
 
 use crate::{alerting::Alerting, definitions::Defined};

@@ -24,7 +24,7 @@ use axum::{
     response::Redirect,
     routing::{get, post},
 };
-use symphony_model::listing::comparison::ComparisonSelection;
+use symphony_prices::comparison::ComparisonSelection;
 use symphony_protocols::http::BodyLimit;
 use symphony_routes::export;
 use tokio_util::sync::CancellationToken;

@@ -2,8 +2,9 @@
 
 use symphony_model::{
     alert::Notice,
-    feed::{ColumnRole, EarlierLists, ListEffect, ListNews, ListState, PriceList},
+    feed::{ColumnRole, ListState},
 };
+use symphony_prices::lists::{EarlierLists, ListEffect, ListNews, PriceList};
 
 use crate::{
     Notices,
@@ -114,7 +115,7 @@ impl Notices {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
-    use symphony_model::feed::ListReading;
+    use symphony_prices::lists::ListReading;
 
     use super::*;
 

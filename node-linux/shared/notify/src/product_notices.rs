@@ -6,8 +6,8 @@ use symphony_model::{
     alert::Notice,
     item::Item,
     run::{RunResult, product::ProblemCause},
-    watchlist::{HealthNotice, ProductView},
 };
+use symphony_prices::watchlist::{HealthNotice, ProductView};
 
 use crate::{
     draft::{Draft, Entry, Note},

@@ -9,11 +9,10 @@
 //! - a column such as "per 100" appears or vanishes, and a price jumps;
 //! - the key or the decimal separator has changed.
 
+use symphony_model::{feed::ColumnRole, text::fold};
+
 use super::{Findings, SheetPair};
-use crate::{
-    feed::{ColumnRole, KeyColumn, ListKey, ListReading, outline::is_same_name},
-    text::fold,
-};
+use crate::lists::{KeyColumn, ListKey, ListReading, outline::is_same_name};
 
 pub(super) fn compare(pair: &SheetPair<'_>, findings: &mut Findings) {
     let SheetPair { list, before, now, moves } = pair;

@@ -3,11 +3,10 @@
 //! Each sign also has a harmless cause: an editor drops the last line end, and a supplier drops the last goods. So it takes
 //! two signs to hold a list. In the examples, the last list has ended with the row `A9;Vice;49.25` and a line end.
 
+use symphony_model::{feed::FeedSettings, item::Money};
+
 use super::Findings;
-use crate::{
-    feed::{FeedSettings, ItemComparison, outline::ListEnd, price_moves::is_jump},
-    item::Money,
-};
+use crate::lists::{ItemComparison, outline::ListEnd, price_moves::is_jump};
 
 /// Fewest signs that hold a list.
 const SIGNS_MIN: usize = 2;

@@ -9,9 +9,11 @@
 
 use std::collections::HashSet;
 
+use symphony_model::feed::ColumnRole;
+
 use super::Findings;
-use crate::feed::{
-    ColumnRole, ItemComparison, ItemSummary, ListReading, PriceList,
+use crate::lists::{
+    ItemComparison, ItemSummary, ListReading, PriceList,
     comparison::{Cases, plain},
 };
 

@@ -7,9 +7,10 @@
 //! A list is also held if a sheet is still there but no longer read, or if columns without headings change their number
 //! or order while most prices differ.
 
+use symphony_model::feed::FeedSettings;
+
 use super::Findings;
-use crate::feed::{
-    FeedSettings,
+use crate::lists::{
     outline::{ListOutline, PriceSource, Standing, is_same_name},
     price_moves::PriceMoves,
 };

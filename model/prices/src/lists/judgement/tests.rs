@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::*;
-use crate::feed::{EmptyKeyCells, ItemSummary, KeyColumn, ListSample, SampledRow};
+use crate::lists::{EmptyKeyCells, ItemSummary, KeyColumn, ListSample, SampledRow};
 
 /// Returns a list with these headings, of which the first is the key and the second the price.
 fn list(headings: &[&str], settings: &Value) -> PriceList {

@@ -4,11 +4,10 @@
 //! matters if most prices differ, and then causes a notice. A first statement of the currency holds such a list instead
 //! if the setting `currency` would overrule it.
 
+use symphony_model::feed::ColumnRole;
+
 use super::{Findings, SheetPair};
-use crate::feed::{
-    ColumnRole,
-    outline::{PriceTerm, TermSubject},
-};
+use crate::lists::outline::{PriceTerm, TermSubject};
 
 pub(super) fn compare(pair: &SheetPair<'_>, before: &[PriceTerm], now: &[PriceTerm], findings: &mut Findings) {
     for subject in [TermSubject::Currency, TermSubject::Tax, TermSubject::Scale, TermSubject::Audience] {

@@ -1,5 +1,7 @@
+use symphony_model::feed::FeedSettings;
+
 use super::*;
-use crate::feed::{FeedSettings, ListEffect};
+use crate::lists::ListEffect;
 
 const NO_KEY: &str = "it is empty, so the item cannot be told from others";
 const NO_PRICE: &str = r#""ask 1" is no price"#;

@@ -14,11 +14,10 @@
 
 use std::collections::HashSet;
 
+use symphony_model::run::product::ProblemCause;
+
 use super::{Outage, OutageCheck, OutageKind, OutageReport, Outages};
-use crate::{
-    run::product::ProblemCause,
-    watchlist::{failing::Failing, product::Product, view::ProductRow},
-};
+use crate::watchlist::{failing::Failing, product::Product, view::ProductRow};
 
 /// Fewest shops that must fail. A single one may be down itself.
 const FAILING_SHOPS_MIN: usize = 2;

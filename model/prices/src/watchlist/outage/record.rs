@@ -16,13 +16,13 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-
-use super::{HealthNotice, OutageReport};
-use crate::{
+use symphony_model::{
     notice::{KeyName, NoticeKey, Phase, Subject},
     run::product::ProblemCause,
-    watchlist::product::Product,
 };
+
+use super::{HealthNotice, OutageReport};
+use crate::watchlist::product::Product;
 
 const DAY_MS: i64 = 86_400_000;
 

@@ -1,12 +1,11 @@
 //! The outages of one shop: which failures share a notice, and when that outage is over.
 
+use symphony_model::run::product::ProblemCause;
+
 use super::{Outage, OutageCheck, OutageKind, OutageReport, Outages};
-use crate::{
-    run::product::ProblemCause,
-    watchlist::{
-        failing::{Failing, OutageNotice},
-        product::Product,
-    },
+use crate::watchlist::{
+    failing::{Failing, OutageNotice},
+    product::Product,
 };
 
 /// How a product's failure relates to the shop's last outage of that kind.

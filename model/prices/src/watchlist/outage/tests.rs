@@ -1,7 +1,5 @@
 use serde_json::json;
-
-use super::{HealthNotice::*, *};
-use crate::{
+use symphony_model::{
     item::Item,
     run::{
         RunResult,
@@ -10,8 +8,10 @@ use crate::{
             ProductResult,
         },
     },
-    watchlist::{Check, TrackedSite},
 };
+
+use super::{HealthNotice::*, *};
+use crate::watchlist::{Check, TrackedSite};
 
 const HOUR_MS: i64 = 3_600_000;
 const DAY_MS: i64 = 24 * HOUR_MS;

@@ -11,11 +11,9 @@ use std::{
 use bytes::Bytes;
 use symphony_config::{Config, PathPattern};
 use symphony_feed::{CheckedList, Scope};
-use symphony_model::{
-    feed::{FeedSettings, ListReport},
-    text::fold,
-};
+use symphony_model::{feed::FeedSettings, text::fold};
 use symphony_notify::many;
+use symphony_prices::lists::ListReport;
 use symphony_protocols::direction::escape_marks;
 
 use super::PreviewOptions;

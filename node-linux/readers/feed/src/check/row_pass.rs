@@ -2,12 +2,8 @@
 
 use std::{collections::BTreeMap, ops::ControlFlow};
 
-use symphony_model::{
-    alert::Percentages,
-    feed::{ColumnRole, ListReport, RowProblem, ShownRow},
-    item::Item,
-    stock::Stock,
-};
+use symphony_model::{alert::Percentages, feed::ColumnRole, item::Item, stock::Stock};
+use symphony_prices::lists::{ListReport, RowProblem, ShownRow};
 
 use super::{CheckedList, sheet::Sheet};
 use crate::{

@@ -14,7 +14,8 @@
 use std::collections::BTreeMap;
 
 use symphony_extract::locale::Sign;
-use symphony_model::feed::{ColumnRole, EmptyKeyCells, FeedMemory, FeedSettings};
+use symphony_model::feed::{ColumnRole, FeedSettings};
+use symphony_prices::lists::{EmptyKeyCells, FeedMemory};
 
 use super::{
     inference::{

@@ -17,7 +17,8 @@ mod profile;
 
 use std::cmp::Reverse;
 
-use symphony_model::feed::{ColumnRole, FeedMemory, FeedSettings};
+use symphony_model::feed::{ColumnRole, FeedSettings};
+use symphony_prices::lists::FeedMemory;
 
 use self::profile::Profile;
 use super::{

@@ -10,10 +10,11 @@ use std::{collections::BTreeMap, ops::ControlFlow};
 
 use symphony_extract::locale::Sign;
 use symphony_model::{
-    feed::{ColumnRole, FeedMemory, FeedSettings, ListColumn, ListReading},
+    feed::{ColumnRole, FeedSettings},
     number::NumberColumns,
     text::fold,
 };
+use symphony_prices::lists::{FeedMemory, ListColumn, ListReading};
 
 use self::number_columns::NumberSurvey;
 pub(crate) use self::number_columns::SeparatorEvidence;

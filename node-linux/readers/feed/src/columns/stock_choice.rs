@@ -14,7 +14,8 @@
 //! | "Stock" (12, 0, 3) | "Stock" | |
 //! | "Qty" (2, 1, 5) and "Total" | | |
 
-use symphony_model::feed::{ColumnRole, FeedMemory, FeedSettings};
+use symphony_model::feed::{ColumnRole, FeedSettings};
+use symphony_prices::lists::FeedMemory;
 
 use super::{
     dates::names_availability,

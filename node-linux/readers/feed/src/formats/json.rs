@@ -16,7 +16,8 @@ mod variants;
 
 use std::collections::{BTreeMap, HashMap};
 
-use symphony_model::feed::{ColumnRole, FeedMemory, FeedSettings};
+use symphony_model::feed::{ColumnRole, FeedSettings};
+use symphony_prices::lists::FeedMemory;
 
 use self::{envelope::Envelope, members::Member, records::Framing, survey::Survey, variants::Variants};
 use super::{

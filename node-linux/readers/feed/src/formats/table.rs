@@ -1,7 +1,8 @@
 //! Opens a file of any supported format, and passes its rows to a visitor.
 
 use bytes::Bytes;
-use symphony_model::feed::{FeedMemory, FeedSettings};
+use symphony_model::feed::FeedSettings;
+use symphony_prices::lists::FeedMemory;
 
 use super::{
     archive::{self, Source},
@@ -113,7 +114,7 @@ impl Table {
         }
     }
 
-    /// See [`symphony_model::feed::ListReading::has_variants`].
+    /// See [`symphony_prices::lists::ListReading::has_variants`].
     pub(crate) fn has_variants(&self) -> bool {
         matches!(self, Self::Json(records) if records.has_variants())
     }

@@ -3,7 +3,8 @@
 use std::{collections::BTreeMap, ops::ControlFlow};
 
 use bytes::Bytes;
-use symphony_model::feed::{FeedMemory, FeedSettings};
+use symphony_model::feed::FeedSettings;
+use symphony_prices::lists::FeedMemory;
 
 use super::table::Table;
 use crate::refusal::Refusal;

@@ -2,10 +2,8 @@
 
 use std::ops::RangeInclusive;
 
-use symphony_model::feed::{
-    ColumnRole, FeedSettings,
-    outline::{PriceSource, Standing},
-};
+use symphony_model::feed::{ColumnRole, FeedSettings};
+use symphony_prices::lists::outline::{PriceSource, Standing};
 
 use super::{EXAMPLES_MAX, stem};
 use crate::{

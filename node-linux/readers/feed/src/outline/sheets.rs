@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use symphony_model::feed::outline::{PriceSource, Standing};
+use symphony_prices::lists::outline::{PriceSource, Standing};
 
 use super::{EXAMPLES_MAX, quote, stem};
 use crate::{

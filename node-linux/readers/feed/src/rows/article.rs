@@ -5,10 +5,8 @@
 use std::{borrow::Cow, collections::BTreeMap};
 
 use serde_json::{Value, json};
-use symphony_model::{
-    feed::ItemSummary,
-    item::{Fingerprint, Item, Money},
-};
+use symphony_model::item::{Fingerprint, Item, Money};
+use symphony_prices::lists::ItemSummary;
 
 use crate::columns::key::ItemId;
 

@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 use symphony_extract::product;
 use symphony_model::{
-    feed::{ColumnRole, EmptyKeyCells, RowProblem},
+    feed::ColumnRole,
     item::{Item, Money},
     stock::Stock,
 };
+use symphony_prices::lists::{EmptyKeyCells, RowProblem};
 
 use super::{
     article::{Article, Field},

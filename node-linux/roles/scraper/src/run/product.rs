@@ -1,9 +1,8 @@
 //! The check of a tracked product: keeps other products out, and tells why the product was not read.
 
 use symphony_model::{
-    run::product::{Failure, ProblemCause, ProductResult},
+    run::product::{ExpectedProduct, Failure, Identity, ProblemCause, ProductResult},
     stock::Stock,
-    watchlist::{ExpectedProduct, Identity},
 };
 
 use crate::{

@@ -20,8 +20,8 @@ use symphony_model::{
     definition::{Catalog, Expected, Kind, RuleTable, SiteTable},
     page_url::without_tracking,
     records::Token,
-    watchlist::TrackedSite,
 };
+use symphony_prices::watchlist::{TrackedSite, make_per_product};
 use symphony_protocols::{http::Problem, task};
 use symphony_service::{
     Routes,
@@ -171,7 +171,7 @@ async fn import_file(
     for wanted in &mut sites {
         wanted.site.every = wanted.site.every.take().or_else(|| every.clone());
         if per_product {
-            wanted.rule.get_or_insert_default().make_per_product();
+            make_per_product(wanted.rule.get_or_insert_default());
         }
     }
     add(&web, sites, left_out).await.map(Json)

@@ -16,10 +16,11 @@ use symphony_model::{
     alert::Rule,
     change::{Change, ChangeQuery},
     definition::{Kind, SettingsRequest},
-    feed::{FeedMemory, FeedSettings, LastList, ListReport},
+    feed::FeedSettings,
     item::weight::Weight,
 };
 use symphony_notify::dry_run;
+use symphony_prices::lists::{FeedMemory, LastList, ListReport};
 use symphony_protocols::{http::Problem, task};
 use symphony_routes::problem::read_failed;
 use symphony_service::{

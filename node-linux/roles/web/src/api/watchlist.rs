@@ -11,7 +11,7 @@ use axum::{
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use symphony_model::watchlist::{
+use symphony_prices::watchlist::{
     IgnoredPrice, ListedProduct, Order, PriceRange, PriceStep, ProductView, Show, WatchlistFilter, best_offers,
 };
 use symphony_protocols::http::Problem;

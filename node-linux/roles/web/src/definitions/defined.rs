@@ -16,8 +16,8 @@ use symphony_model::{
     },
     reach::Reach,
     secret::PLACEHOLDER,
-    watchlist::{TrackedProduct, TrackedSite},
 };
+use symphony_prices::watchlist::{TrackedProduct, TrackedSite};
 
 /// The sites, feeds and rules that are not removed.
 #[derive(Clone, Default)]

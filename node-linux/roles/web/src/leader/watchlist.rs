@@ -3,7 +3,7 @@
 
 use std::{collections::HashMap, time::Duration};
 
-use symphony_model::{notice::Presence, records::Token, watchlist::Health};
+use symphony_model::{health::Health, notice::Presence, records::Token};
 use symphony_store::{DatabaseError, ProductEdit, ProductSet};
 use tokio::time::Instant;
 

@@ -6,7 +6,8 @@ use serde::de::{
     IntoDeserializer as _,
     value::{Error, StrDeserializer},
 };
-use symphony_model::{records::Token, schedule::Cadence, watchlist::TrackedSite};
+use symphony_model::{records::Token, schedule::Cadence};
+use symphony_prices::watchlist::TrackedSite;
 use symphony_store::{DatabaseError, Store};
 
 use crate::definitions::Defined;

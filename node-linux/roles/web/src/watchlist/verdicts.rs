@@ -2,11 +2,8 @@
 
 use std::{collections::HashMap, sync::Arc};
 
-use symphony_model::{
-    change::Change,
-    page_url,
-    watchlist::{ProductView, Verdict},
-};
+use symphony_model::{change::Change, page_url};
+use symphony_prices::watchlist::{ProductView, Verdict};
 use symphony_store::DatabaseError;
 use url::Url;
 

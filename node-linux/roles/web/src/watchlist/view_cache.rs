@@ -7,10 +7,8 @@ use std::{
     sync::{Arc, Weak},
 };
 
-use symphony_model::{
-    alert::Watch,
-    watchlist::{ProductAlert, ProductRow, ProductView, TrackedSite},
-};
+use symphony_model::alert::Watch;
+use symphony_prices::watchlist::{ProductAlert, ProductRow, ProductView, TrackedSite};
 use symphony_store::{DatabaseError, ProductTexts, Store};
 use tokio::sync::Mutex;
 

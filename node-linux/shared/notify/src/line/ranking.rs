@@ -2,10 +2,8 @@
 
 use std::cmp::Reverse;
 
-use symphony_model::{
-    change::{Change, ChangeKind},
-    watchlist::{Rating, Verdict},
-};
+use symphony_model::change::{Change, ChangeKind};
+use symphony_prices::watchlist::{Rating, Verdict};
 
 use super::{Line, offers::new_stock};
 use crate::verdict::{self, VerdictsById};

@@ -12,16 +12,13 @@ use serde_json::{Map, Value};
 use symphony_model::{
     change::{Change, ChangeKind, ChangeQuery},
     item::{Item, Money},
-    listing::{
-        ItemSelection, ListedItem, SiteState,
-        comparison::{ComparedProduct, ComparisonSelection, Grouping},
-        sources::Staleness,
-    },
+    listing::{ItemSelection, ListedItem, SiteState, sources::Staleness},
     number::FeedExport,
     records::{Page, StoredFile},
     stock::Stock,
     table::{Cell, FieldColumns},
 };
+use symphony_prices::comparison::{ComparedProduct, ComparisonSelection, Grouping};
 use symphony_store::{DatabaseError, ItemScan, Store, with_heavy_permit};
 
 use super::{

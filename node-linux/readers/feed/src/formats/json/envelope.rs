@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use symphony_model::feed::{ALL_SHEETS, FeedMemory, FeedSettings};
+use symphony_model::feed::{ALL_SHEETS, FeedSettings};
+use symphony_prices::lists::FeedMemory;
 
 use super::{
     currency,

@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use symphony_model::feed::{ColumnRole, FeedMemory, FeedSettings};
+use symphony_model::feed::{ColumnRole, FeedSettings};
+use symphony_prices::lists::FeedMemory;
 
 use super::{
     members::{self, Member, is_named, path_to},

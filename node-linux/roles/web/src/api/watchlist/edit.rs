@@ -12,7 +12,9 @@ use symphony_model::{
     item::Money,
     page_url,
     price::typed_percentage,
-    watchlist::{History, ProductAlert, ProductView, TrackedProduct, TrackedSite, parse_target, target_text},
+};
+use symphony_prices::watchlist::{
+    History, ProductAlert, ProductView, TrackedProduct, TrackedSite, parse_target, target_text,
 };
 use symphony_protocols::http::Problem;
 use symphony_routes::problem::read_failed;

@@ -7,8 +7,8 @@ use symphony_config::definition::{checked, hide_secrets};
 use symphony_model::{
     definition::{Catalog, Kind, Refusal, SiteTable},
     records::Token,
-    watchlist::{ProductView, TrackedProduct, TrackedSite},
 };
+use symphony_prices::watchlist::{ProductView, TrackedProduct, TrackedSite};
 use symphony_protocols::http::Problem;
 use symphony_routes::problem::read_failed;
 use symphony_store::ProductEdit;

@@ -7,9 +7,10 @@
 use symphony_feed::CheckedList;
 use symphony_model::{
     change::{FormerList, reading::Cause},
-    feed::{FeedMemory, ItemComparison, LastList, ListEffect, ListState, PriceList},
+    feed::ListState,
     records::Token,
 };
+use symphony_prices::lists::{FeedMemory, ItemComparison, LastList, ListEffect, PriceList};
 use symphony_store::{DatabaseError, Store};
 
 use super::{missing::Missing, steps::BATCH_ITEMS};

@@ -3,7 +3,7 @@
 use std::{ops::ControlFlow, sync::Arc};
 
 use symphony_feed::{CheckedList, Scope};
-use symphony_model::feed::{FeedMemory, ListFields};
+use symphony_prices::lists::{FeedMemory, ListFields};
 use symphony_protocols::task;
 use symphony_store::{DatabaseError, Store};
 

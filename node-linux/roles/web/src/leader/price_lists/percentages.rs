@@ -3,10 +3,8 @@
 //! Those releases have not noted them. Without this, a limit such as `fill above 80` would stay silent until the next list.
 
 use symphony_feed::Scope;
-use symphony_model::{
-    feed::{FeedMemory, FeedSettings},
-    records::Token,
-};
+use symphony_model::{feed::FeedSettings, records::Token};
+use symphony_prices::lists::FeedMemory;
 use symphony_protocols::task;
 use symphony_store::{DatabaseError, Store};
 

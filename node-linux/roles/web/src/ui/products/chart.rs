@@ -7,10 +7,8 @@ mod view;
 use std::ops::Range;
 
 use maud::{Markup, html};
-use symphony_model::{
-    item::Money,
-    watchlist::{PriceStep, StepKind},
-};
+use symphony_model::item::Money;
+use symphony_prices::watchlist::{PriceStep, StepKind};
 
 pub(crate) use self::view::ChartView;
 use self::{

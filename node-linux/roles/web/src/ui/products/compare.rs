@@ -13,15 +13,15 @@ use axum::{
 };
 use maud::{Markup, html};
 use symphony_model::{
-    listing::{
-        columns::{Column, Columns},
-        comparison::{ComparedOffer, ComparedProduct, Comparison, ComparisonSelection, Grouping},
-        sources::{ListedSource, SourceRole, Sources},
-    },
+    listing::sources::{ListedSource, SourceRole, Sources},
     price::percent,
     stock::Stock,
 };
 use symphony_notify::many;
+use symphony_prices::comparison::{
+    ComparedOffer, ComparedProduct, Comparison, ComparisonSelection, Grouping,
+    columns::{Column, Columns},
+};
 use symphony_store::DatabaseError;
 
 use super::items;

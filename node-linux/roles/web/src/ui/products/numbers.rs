@@ -13,8 +13,8 @@ use symphony_model::{
     },
     listing::ListedItem,
     number::NumberColumns,
-    watchlist::PriceStep,
 };
+use symphony_prices::watchlist::PriceStep;
 use symphony_store::{DatabaseError, Store};
 
 use super::{

@@ -8,8 +8,8 @@ use symphony_model::{
     change::{Change, ChangeKind, ChangeQuery},
     item::Money,
     listing::ListedItem,
-    watchlist::{PriceStep, StepKind},
 };
+use symphony_prices::watchlist::{PriceStep, StepKind};
 use symphony_store::{DatabaseError, Store};
 
 /// Changes that are read at once.

@@ -9,10 +9,11 @@ use axum::{
 use maud::{Markup, html};
 use symphony_feed::Scope;
 use symphony_model::{
-    feed::{FeedSettings, ListReport, ListState, PriceList},
+    feed::{FeedSettings, ListState},
     records::StoredFile,
 };
 use symphony_notify::{describe_list_state, many};
+use symphony_prices::lists::{ListReport, PriceList};
 use symphony_protocols::task;
 use symphony_routes::access;
 use symphony_store::DatabaseError;

@@ -20,14 +20,9 @@ use axum::{
 use maud::{Markup, html};
 use serde_json::json;
 use symphony_config::Mistake;
-use symphony_model::{
-    definition::RuleTable,
-    item::Item,
-    page_url,
-    stock::Stock,
-    watchlist::{ProductAlert, parse_target},
-};
+use symphony_model::{definition::RuleTable, item::Item, page_url, stock::Stock};
 use symphony_notify::product_page;
+use symphony_prices::watchlist::{ProductAlert, make_per_product, parse_target, set_conditions};
 use symphony_protocols::http::Problem;
 use url::Url;
 
@@ -149,10 +144,10 @@ fn with_choices(wanted: WantedSite, data: &FormData, currency: &str) -> Result<W
         ProductAlert { target, falls, least_fall, rises: data.has(RISES.key), back_in_stock: data.has(BACK.key) };
 
     let mut rule = RuleTable::default();
-    rule.set_conditions(&conditions);
+    set_conditions(&mut rule, &conditions);
     let is_product = wanted.site.has_only_products();
     if is_product {
-        rule.make_per_product();
+        make_per_product(&mut rule);
     }
     Ok(WantedSite {
         site: data.apply_to(&json!(wanted.site), &SITE).into(),

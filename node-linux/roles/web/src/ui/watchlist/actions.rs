@@ -7,11 +7,9 @@ use axum::{
 use maud::{Markup, html};
 use serde::Deserialize as _;
 use serde_json::json;
-use symphony_model::{
-    run::product::ProblemCause,
-    watchlist::{Health, ProductView},
-};
+use symphony_model::{health::Health, run::product::ProblemCause};
 use symphony_notify::{encoded, many, product_page};
+use symphony_prices::watchlist::ProductView;
 use symphony_protocols::http::Problem;
 use symphony_routes::problem::read_failed;
 

@@ -7,8 +7,9 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde::de::IgnoredAny;
-use symphony_model::{run::product::ProblemCause, watchlist::ProductView};
+use symphony_model::run::product::ProblemCause;
 use symphony_notify::{encoded, product_page};
+use symphony_prices::watchlist::ProductView;
 
 use super::{done::Done, product::ProductPage};
 use crate::{

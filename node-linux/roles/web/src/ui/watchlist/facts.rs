@@ -1,12 +1,9 @@
 //! What the watchlist and the page of a product say about its health, its target and its price.
 
 use maud::{Markup, html};
-use symphony_model::{
-    price::percent,
-    stock::Stock,
-    watchlist::{Health, ProductView, Rating, Verdict},
-};
+use symphony_model::{health::Health, price::percent, stock::Stock};
 use symphony_notify::{verdict_label, verdict_reasons};
+use symphony_prices::watchlist::{ProductView, Rating, Verdict};
 
 use crate::ui::widgets::{offer, value};
 

@@ -9,7 +9,8 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde::Deserialize;
-use symphony_model::watchlist::{Health, Order, ProductView, Show};
+use symphony_model::health::Health;
+use symphony_prices::watchlist::{Order, ProductView, Show};
 use symphony_routes::access::session::Session;
 use symphony_store::DatabaseError;
 

@@ -1,11 +1,9 @@
 //! The earlier prices of a tracked product, with the buttons that ignore one or let it count again.
 
 use maud::{Markup, html};
-use symphony_model::{
-    item::Money,
-    watchlist::{History, IgnoredPrice, ProductView, StepKind, target_text},
-};
+use symphony_model::item::Money;
 use symphony_notify::product_page;
+use symphony_prices::watchlist::{History, IgnoredPrice, ProductView, StepKind, target_text};
 
 use crate::{
     api::watchlist::edit::ProductPatch,

@@ -10,10 +10,11 @@ use maud::{Markup, html};
 use serde::de::IgnoredAny;
 use symphony_model::{
     definition::{Definition, RuleTable, State},
+    health::Health,
     listing::ListedItem,
-    watchlist::{Health, ProductView},
 };
 use symphony_notify::{encoded, product_page};
+use symphony_prices::watchlist::ProductView;
 use symphony_protocols::http::Problem;
 use symphony_routes::access::session::Session;
 use symphony_store::DatabaseError;

@@ -3,11 +3,9 @@
 use std::collections::HashMap;
 
 use maud::{Markup, html};
-use symphony_model::{
-    stock::Stock,
-    watchlist::{PriceStep, ProductView},
-};
+use symphony_model::stock::Stock;
 use symphony_notify::product_page;
+use symphony_prices::watchlist::{PriceStep, ProductView};
 
 use super::{actions, facts, picture};
 use crate::ui::{products::chart, widgets::time};

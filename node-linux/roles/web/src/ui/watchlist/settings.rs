@@ -2,12 +2,9 @@
 
 use maud::{Markup, html};
 use serde_json::json;
-use symphony_model::{
-    item::Item,
-    stock::Stock,
-    watchlist::{ProductView, target_text},
-};
+use symphony_model::{item::Item, stock::Stock};
 use symphony_notify::product_page;
+use symphony_prices::watchlist::{ProductView, target_text};
 use symphony_protocols::http::Problem;
 
 use crate::{

@@ -1,12 +1,8 @@
 //! The choice of a variant in the preview of a product.
 
 use maud::{Markup, html};
-use symphony_model::{
-    item::Item,
-    preview::SitePreview,
-    stock::Stock,
-    watchlist::{named_by, variant_label},
-};
+use symphony_model::{item::Item, preview::SitePreview, stock::Stock};
+use symphony_prices::watchlist::{named_by, variant_label};
 use url::Url;
 
 use crate::ui::forms::form::FormData;

@@ -9,9 +9,10 @@ use maud::{Markup, html};
 use serde_json::Value;
 use symphony_model::{
     definition::{DefinitionView, FeedTable, Kind},
-    feed::{ColumnRole, ListColumn, ListReport},
+    feed::ColumnRole,
 };
 use symphony_notify::{list_page, many};
+use symphony_prices::lists::{ListColumn, ListReport};
 use symphony_protocols::http::Problem;
 use symphony_routes::previews::Upload;
 
