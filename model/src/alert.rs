@@ -34,7 +34,7 @@
 //!
 //! - `model/src/alert/offer_move.rs` turns the price and the stock before and after a change into events.
 //! - `model/src/alert/new_low.rs` defines the events that need earlier prices.
-//! - `model/src/watchlist/alert.rs` adjusts the events of a tracked product. It adds the product's disappearance and return. It removes
+//! - `model/prices/src/watchlist/alert.rs` adjusts the events of a tracked product. It adds the product's disappearance and return. It removes
 //!   falls that are no deal, falls to a used offer, and the events of other variants.
 
 mod delivery;

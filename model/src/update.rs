@@ -6,23 +6,23 @@
 //! # Where prices touch the pipeline
 //!
 //! The way from the queue to the mail calls price code at these places. For a record without a price, the calls change nothing,
-//! except where the table says so.
+//! except where the table says so. The modules of this crate among them stay below `symphony-prices` for that reason.
 //!
 //! | function | file | calls | in order to |
 //! |---|---|---|---|
-//! | `store` | `node-linux/roles/web/src/api/items.rs` | `moved_products` | keep the id of a scraped product whose URL has changed |
-//! | `apply` | `adapters/store/src/items/messages.rs` | `matching` | read the offers of other shops for the same product |
+//! | `store` | `node-linux/roles/web/src/api/items.rs` | `prices::api::moved_products` | keep the id of a scraped product whose URL has changed |
+//! | `apply` | `adapters/store/src/items/messages.rs` | `prices::products::matching` | read the offers of other shops for the same product |
 //! | `apply` | `model/src/change/state.rs` | `price_notes` | remember the old price, and a price that has vanished |
 //! | `between` | `model/src/change.rs` | `prices` | put price and stock into the change |
 //! | `receive` | `model/src/update.rs` | `list_rows`, `price_notes` | read the numbers in a list's cells, and forget a misread price |
 //! | `record` | `model/src/update.rs` | `change::offers`, `offer_alerts`, `price_rules` | find undercuts, and raise one alert for all variants of a product |
 //! | `is` | `model/src/alert.rs` | `offer_move`, `price_rules` | decide the events about price and stock. Any item that returns counts as back in stock |
-//! | `save` | `adapters/store/src/items/update.rs` | `alerts::offers` | drop events that the chosen variant or earlier prices rule out |
+//! | `save` | `adapters/store/src/items/update.rs` | `prices::offers` | drop events that the chosen variant or earlier prices rule out |
 //! | `new_state` | `adapters/store/src/items/row.rs` | `gtin`, `change::product`, `stock` | fill the columns for product numbers, price and stock |
 //! | `most_detailed_first` | `adapters/store/src/alerts/raised.rs` | `offer_news` | choose the alert that is stored if several rules report one price |
-//! | `release` | `adapters/store/src/deferred.rs` | `watchlist::rounds`, `watchlist::same_product` | end the wait for a shop's round |
+//! | `release` | `adapters/store/src/deferred.rs` | `prices::watchlist::rounds`, `prices::watchlist::same_product` | end the wait for a shop's round |
 //! | `share` | `model/src/alert/told.rs` | `offer_news` | leave out a price that the person knows already |
-//! | `bundle_alerts` | `node-linux/roles/web/src/leader/outbox.rs` | `products` | add the names of shops, and verdicts |
+//! | `bundle_alerts` | `node-linux/roles/web/src/leader/outbox.rs` | `prices::leader::products` | add the names of shops, and verdicts |
 //! | `draft_changes` | `node-linux/shared/notify/src/notices.rs` | `ranking`, `verdict` | list deals first, and name one in the subject. `ranking` orders records too, by the kind of their change |
 //! | `description` | `node-linux/shared/notify/src/line.rs` | `offers`, `doubts` | word price, stock and doubts. `doubts` also marks any item that an upgrade reads differently |
 //!

@@ -14,11 +14,11 @@ use serde::Deserialize;
 use symphony_model::records::Token;
 use symphony_protocols::sql::DatabaseError;
 
+use crate::prices::watchlist::run::Products;
+use crate::prices::watchlist::same_product::{self, Questions};
 use crate::query::value;
 use crate::sites::runs;
 use crate::store::Store;
-use crate::watchlist::run::Products;
-use crate::watchlist::same_product::{self, Questions};
 
 /// Returns for each site since when its first deferred alert has waited. No column has the time of raising, so
 /// `due_at_ms` stands in: it is that time, plus the `digest` of the alert's rule if there is one.

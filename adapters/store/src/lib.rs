@@ -8,18 +8,18 @@
 //! reads their inputs, and writes their results. It makes a few decisions itself, between its statements:
 //!
 //! - `fence::promotion`: whether a cluster may take the database over.
-//! - `alerts::raised`, `alerts::after_check`: which of several alerts about one change are kept or merged.
+//! - `alerts::raised`, `prices::watchlist::after_check`: which of several alerts about one change are kept or merged.
 //! - `alerts::bundle`: how many alerts share a mail.
-//! - `lists::queue`: which list is read next.
-//! - `lists::resumption`: which items come back with a feed that is added again.
+//! - `prices::lists::queue`: which list is read next.
+//! - `prices::lists::resumption`: which items come back with a feed that is added again.
 //!
 //! An item passes these files on its way to a mail. Only offers, lists and tracked products need those in the last column.
 //!
-//! | step | files | for prices |
+//! | step | files | below `prices` |
 //! |---|---|---|
 //! | check the token | `write` | |
-//! | store the item | `items::messages`, `items::inbox`, `items::update`, `items::row` | `items::matching`, `lists::steps` |
-//! | store its alerts | `alerts::raised` | `alerts::offers`, `alerts::after_check` |
+//! | store the item | `items::messages`, `items::inbox`, `items::update`, `items::row` | `products::matching`, `lists::steps` |
+//! | store its alerts | `alerts::raised` | `offers`, `watchlist::after_check` |
 //! | end their wait | `deferred` | `watchlist::rounds` |
 //! | bundle them | `alerts::bundle`, `alerts::told`, `mails::outbox` | |
 //! | hand out the mail | `mails::claims` | |
@@ -28,7 +28,9 @@
 //! `transfer` compose their statements, and a few others vary a phrase. `log.filter = "sqlx::query=debug"` shows each as an escaped
 //! string, without the values of its parameters.
 //!
-//! A module uses only those above it. This crate promises nothing to other programs. They use `symphony-adapters`.
+//! A module uses only those above it, except that some call `prices`.
+//!
+//! This crate promises nothing to other programs. They use `symphony-adapters`.
 
 mod confirmed;
 
@@ -89,38 +91,30 @@ mod definitions {
     pub(crate) mod edit;
     pub(crate) mod latest;
     pub(crate) mod names;
-    pub(crate) mod removed_feed;
     pub(crate) mod rows;
 }
 
 /// The runs of each site, and the summaries of their changes.
 mod sites {
-    mod findings;
     pub(crate) mod health;
     pub(crate) mod listed;
     mod overview;
     pub(crate) mod runs;
     pub(crate) mod summary;
-    pub(crate) mod tracked;
 }
 
-/// Alerts on their way into the outbox, and the watches of items.
+/// Alerts on their way into the outbox.
 mod alerts {
-    pub(crate) mod after_check;
     pub(crate) mod bundle;
-    pub(crate) mod offers;
     pub(crate) mod raised;
     mod told;
-    pub(crate) mod watches;
 }
 
 /// Writes items, and remembers their messages.
 mod items {
     pub(crate) mod batch;
-    mod former_prices;
     mod inbox;
     mod lost_messages;
-    pub(crate) mod matching;
     pub(crate) mod messages;
     mod misread;
     pub(crate) mod moves;
@@ -128,7 +122,6 @@ mod items {
     mod removal;
     mod retirement;
     mod row;
-    pub(crate) mod sources;
     mod trace;
     pub(crate) mod trial;
     pub(crate) mod update;
@@ -136,20 +129,13 @@ mod items {
 
 /// Reads items: one by its id, or lists by search, filter and order.
 mod search {
-    mod falls;
     mod filter;
     mod index;
     mod items;
-    mod list;
-    mod order;
-    mod row;
+    pub(crate) mod list;
+    pub(crate) mod order;
+    pub(crate) mod row;
     pub(crate) mod scan;
-}
-
-/// The items of several sites that are one product.
-mod products {
-    mod comparison;
-    pub(crate) mod matches;
 }
 
 /// The notices about problems: their begin, their end and their withdrawal.
@@ -157,21 +143,6 @@ mod notices {
     pub(crate) mod lifecycle;
     mod muted_limits;
     pub(crate) mod receivers;
-}
-
-/// Tracked products.
-mod watchlist {
-    mod check;
-    pub(crate) mod edit;
-    mod health;
-    pub(crate) mod list;
-    mod overdue;
-    mod pictures;
-    mod rounds;
-    mod row;
-    pub(crate) mod run;
-    pub(crate) mod same_product;
-    mod unsent;
 }
 
 /// Files from the FTP server.
@@ -183,14 +154,49 @@ mod files {
     mod list;
 }
 
-/// Suppliers' price lists.
-mod lists {
-    mod last;
-    pub(crate) mod links;
-    pub(crate) mod queue;
-    mod resumption;
-    pub(crate) mod steps;
-    mod versions;
+/// What only the price tracker needs.
+mod prices {
+    mod falls;
+    mod former_prices;
+    pub(crate) mod offers;
+    pub(crate) mod watches;
+
+    /// Suppliers' price lists.
+    pub(crate) mod lists {
+        pub(crate) mod findings;
+        mod last;
+        pub(crate) mod links;
+        pub(crate) mod queue;
+        pub(crate) mod removed_feed;
+        mod resumption;
+        pub(crate) mod steps;
+        mod versions;
+    }
+
+    /// The items of several sites that are one product, and the shops behind them.
+    pub(crate) mod products {
+        mod comparison;
+        pub(crate) mod matches;
+        pub(crate) mod matching;
+        pub(crate) mod sources;
+    }
+
+    /// Tracked products.
+    pub(crate) mod watchlist {
+        pub(crate) mod after_check;
+        mod check;
+        pub(crate) mod edit;
+        mod health;
+        pub(crate) mod list;
+        mod overdue;
+        mod pictures;
+        mod rounds;
+        mod row;
+        pub(crate) mod run;
+        pub(crate) mod same_product;
+        pub(crate) mod tracked;
+        mod unsent;
+    }
 }
 
 /// What scrapers ask for: when each site is due, and what its run compares with.
@@ -234,16 +240,23 @@ pub use self::{
     files::dead::cut_reason,
     heavy::{HeavyPermit, with_heavy_permit},
     items::{batch::MessageBatch, moves::ItemMoves, trial::TrialScope},
-    lists::{
-        links::FailingLink,
-        queue::{FetchedFile, NextList},
-        steps::ListStep,
-    },
     mails::{
         channels::{MAIL_SERVER, ReceiverSettings},
         stuck::StuckNotices,
     },
-    products::matches::MatchChoice,
+    prices::{
+        lists::{
+            links::FailingLink,
+            queue::{FetchedFile, NextList},
+            steps::ListStep,
+        },
+        products::matches::MatchChoice,
+        watchlist::{
+            edit::ProductEdit,
+            list::{ProductLabel, ProductSet, ProductTexts},
+            run::{ProductRun, Products},
+        },
+    },
     rollback::Rollback,
     run_messages::RunReport,
     schema::check::check,
@@ -254,10 +267,5 @@ pub use self::{
     transfer::{
         backup::{BackupInfo, backup, backup_has_items, prepare_restore},
         copy::copy,
-    },
-    watchlist::{
-        edit::ProductEdit,
-        list::{ProductLabel, ProductSet, ProductTexts},
-        run::{ProductRun, Products},
     },
 };

@@ -16,11 +16,11 @@ use crate::changes::history;
 use crate::definitions::names;
 use crate::items::update::{self, Step, Steps};
 use crate::notices::lifecycle::{self, Observation};
+use crate::prices::watchlist::run::ProductRun;
 use crate::query::value;
 use crate::sites::runs::RunRows;
 use crate::sites::summary;
 use crate::store::Store;
-use crate::watchlist::run::ProductRun;
 use crate::work::schedule;
 use crate::write::Write;
 

@@ -1,7 +1,7 @@
-//! The command line, its commands, `serve` and `dev`. It starts the roles, which are in the crates beside this one.
+//! The command line, its commands, `serve` and `dev`. It starts the roles, which are the crates of `node-linux/roles`.
 //!
 //! - `cli`, `options`, `dual_stack`: the command line; default addresses for IPv4 and IPv6.
-//! - `roles`: starts the role that the command line names.
+//! - `roles`: starts the role that the command line names. The role `ftp` is there, because it only starts a server.
 //! - `commands`: commands that do one thing and end, such as `status`, `member`, `preview` and `dlq`.
 //! - `serve`, `dev`: all roles in one process, for daily use and as a demonstration.
 //! - `launcher`, `data_folder`, `loopback`: the tasks, the files and the inner sockets of those two.

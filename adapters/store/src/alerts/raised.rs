@@ -29,7 +29,7 @@ const INSERT: &str = "
 batch_row! {
     /// A row of `alerts`. `channel` has the JSON of its receiver. `held_for` names the site for which the alert is deferred,
     /// and is empty otherwise.
-    pub(super) struct NewAlert<'a> for INSERT {
+    pub(crate) struct NewAlert<'a> for INSERT {
         channel: String,
         channel_hash: String,
         change_id: i64,
@@ -65,17 +65,17 @@ pub(crate) async fn insert(write: &mut Write, alerts: &[Raised]) -> Result<(), D
     insert_rows(write, &rows).await
 }
 
-pub(super) async fn insert_rows(write: &mut Write, rows: &[NewAlert<'_>]) -> Result<(), DatabaseError> {
+pub(crate) async fn insert_rows(write: &mut Write, rows: &[NewAlert<'_>]) -> Result<(), DatabaseError> {
     write.session.run(INSERT, &[&value::rows(rows)?]).await.map(drop)
 }
 
 /// Returns the first 12 bytes of the SHA-256, in hexadecimal.
-pub(super) fn short_hash(text: &str) -> String {
+pub(crate) fn short_hash(text: &str) -> String {
     hex::encode(Sha256::digest(text).get(..12).unwrap_or_default())
 }
 
 /// Returns a row for each alert and receiver.
-pub(super) async fn rows<'a>(write: &mut Write, alerts: &'a [Raised]) -> Result<Vec<NewAlert<'a>>, DatabaseError> {
+pub(crate) async fn rows<'a>(write: &mut Write, alerts: &'a [Raised]) -> Result<Vec<NewAlert<'a>>, DatabaseError> {
     let in_first_run = sites_in_first_run(write, alerts).await?;
     let usual = channels::read(&mut write.session).await?;
 

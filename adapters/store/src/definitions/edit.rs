@@ -12,8 +12,8 @@ use symphony_model::{
 use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;
-use crate::definitions::removed_feed;
 use crate::definitions::rows::{self, Row};
+use crate::prices::lists::removed_feed;
 use crate::query::value;
 use crate::store::Store;
 use crate::write::Write;

@@ -22,8 +22,8 @@ use symphony_protocols::sql::DatabaseError;
 use crate::definitions::names;
 use crate::items::batch::{Message, MessageBatch};
 use crate::items::inbox::{self, Received};
-use crate::items::matching;
 use crate::items::update::{self, Step, Steps};
+use crate::prices::products::matching;
 use crate::store::Store;
 use crate::write::Write;
 

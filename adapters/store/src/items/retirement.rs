@@ -12,8 +12,8 @@ use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;
 use crate::definitions::{names, rows};
-use crate::items::matching;
 use crate::items::update::{self, Step, Steps};
+use crate::prices::products::matching;
 use crate::store::Store;
 use crate::write::Write;
 

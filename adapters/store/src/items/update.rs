@@ -8,13 +8,13 @@ use symphony_model::{alert::Rules, change::ItemState, item::weight::Weight, reco
 use symphony_protocols::{sql::DatabaseError, task};
 use tokio::sync::oneshot;
 
-use crate::alerts::offers;
 use crate::alerts::raised;
-use crate::alerts::watches;
 use crate::changes::history;
-use crate::items::matching;
 use crate::items::moves;
 use crate::items::row;
+use crate::prices::offers;
+use crate::prices::products::matching;
+use crate::prices::watches;
 use crate::query::value;
 use crate::store::Store;
 use crate::write::Write;

@@ -12,8 +12,8 @@ use symphony_protocols::sql::DatabaseError;
 
 use crate::alerts::raised::short_hash;
 use crate::changes::history;
+use crate::prices::watchlist::tracked;
 use crate::query::value;
-use crate::sites::tracked;
 use crate::write::Write;
 
 const ITEMS: &str = "

@@ -3,7 +3,7 @@
 use symphony_model::{alert::Watch, records::Token};
 use symphony_protocols::sql::DatabaseError;
 
-use crate::alerts::offers;
+use crate::prices::offers;
 use crate::query::value;
 use crate::store::Store;
 

@@ -9,8 +9,8 @@ use symphony_protocols::{sql::DatabaseError, unix_time::now_ms};
 
 use crate::changes::history;
 use crate::definitions::rows::Row;
+use crate::prices::lists::findings;
 use crate::query::{cursor, value};
-use crate::sites::findings;
 use crate::sites::runs;
 use crate::store::Store;
 

@@ -1,17 +1,14 @@
-//! The HTTP API for programs: `/v1`, with a file for each subject.
+//! The HTTP API for programs: `/v1`, with a file for each subject. `prices::api` has those about prices.
 //!
 //! Each file declares its routes. The table in [`groups`] collects them for the router, for the OpenAPI document, and
 //! for the managers that forward them.
 
-mod authority;
+pub(crate) mod authority;
 pub(crate) mod channels;
-pub(crate) mod comparison;
 pub(crate) mod definitions;
-mod failure;
+pub(crate) mod failure;
 pub(crate) mod fault_mails;
 pub(crate) mod files;
-pub(crate) mod held_lists;
-pub(crate) mod imports;
 pub(crate) mod item_moves;
 mod item_removal;
 mod items;
@@ -20,9 +17,6 @@ pub(crate) mod replicas;
 mod runs;
 pub(crate) mod settings;
 mod status;
-mod uploads;
-pub(crate) mod watches;
-pub(crate) mod watchlist;
 mod work;
 
 use std::sync::LazyLock;
@@ -36,7 +30,10 @@ use symphony_service::{
     openapi::{self, Tag},
 };
 
-use crate::{WebState, managers};
+use crate::{
+    WebState, managers,
+    prices::api::{comparison, held_lists, imports, uploads, watches, watchlist},
+};
 
 /// The OpenAPI document of a web node.
 pub(crate) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {

@@ -4,7 +4,5 @@ pub(crate) mod clock;
 pub(crate) mod definitions;
 pub(crate) mod muted_limits;
 pub(crate) mod outbox;
-pub(crate) mod price_lists;
 pub(crate) mod retention;
 pub(crate) mod task;
-pub(crate) mod watchlist;

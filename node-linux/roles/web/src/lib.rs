@@ -7,13 +7,15 @@
 //! - `api`: the routes under `/v1`.
 //! - `leader`: the tasks of the leader, such as turning alerts into mails. `background`: the tasks of every node.
 //! - `managers`: requests from this node to the managers. `problems`: everything that needs a person.
-//! - `watchlist`: puts the tracked products together. `guarded_files`: which files need a login.
+//! - `guarded_files`: which files need a login.
 //! - `state`: the handles that all handlers and tasks share.
 //! - `schedule`: which scraper runs which site. `runs`: stores their results. `alerting`: the links in alerts.
 //! - `definitions`: this node's copy of the sites, feeds and rules. `replicas`: the managers and scrapers that report.
 //! - `writes`: watches whether the leader's writes succeed.
 //! - `leadership`: raises the fence after a won election, and says whether this node may write.
-//! - `stored_file`, `ticks`, `error`, `metric_help`: helpers.
+//! - `ticks`, `error`, `metric_help`: helpers.
+//!
+//! `prices` stands beside these lines. It has the routes, tasks and pages that only the price tracker needs.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
@@ -28,16 +30,15 @@ pub mod leadership;
 mod managers;
 pub mod metric_help;
 mod node;
+mod prices;
 mod problems;
 mod replicas;
 mod runs;
 mod schedule;
 mod server;
 mod state;
-mod stored_file;
 mod ticks;
 mod ui;
-mod watchlist;
 mod writes;
 
 pub use self::{

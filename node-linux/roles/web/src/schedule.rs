@@ -4,7 +4,6 @@
 //! scraper whose configuration file declares sites. It is *silent* if it has left, or has not polled for so long that it
 //! counts as dead.
 
-mod cadences;
 mod unstored;
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
@@ -23,10 +22,11 @@ use tokio::{
     time::{Instant, timeout},
 };
 
-use self::{cadences::Cadences, unstored::UnstoredResults};
+use self::unstored::UnstoredResults;
 use crate::{
     alerting::Alerting,
     definitions::{Defined, DefinedSite, Definitions},
+    prices::cadences::Cadences,
     runs::RunWriter,
 };
 

@@ -20,7 +20,8 @@ use super::WebState;
 use crate::{
     api,
     background::{config_sync, database_health, general_settings, row_counts},
-    leader::{clock, definitions, muted_limits, outbox, price_lists, retention, watchlist},
+    leader::{clock, definitions, muted_limits, outbox, retention},
+    prices::leader::{price_lists, watchlist},
     ui::{self, Frames},
 };
 

@@ -24,10 +24,10 @@ use super::{definitions::Definitions, leadership::LeadershipHandle};
 use crate::{
     alerting::Alerting,
     definitions::Defined,
+    prices::watchlist::view_cache::ViewCache,
     problems::{MetNeeds, RecentProblems},
     replicas::Replicas,
     schedule::Scheduler,
-    watchlist::view_cache::ViewCache,
     writes::Writes,
 };
 

@@ -1,22 +1,22 @@
 //! HTML pages under `/app`. They work without scripts and load nothing from other sites.
 //!
-//! - `watchlist`, `products`, `tracking`, `stored_files`, `status`, `account`: the pages, by subject.
+//! - `stored_items`, `stored_files`, `tracking`, `status`, `account`: the pages, by subject. `prices::ui` has those
+//!   about prices.
 //! - `api_reference`, `logout`: the API page, and the end of a session.
 //! - `forms`, `widgets`, `frame`: the parts that pages are built from.
 //!
 //! This file has the paths of the pages.
 
-mod account;
+pub(crate) mod account;
 mod api_reference;
-mod forms;
-mod frame;
+pub(crate) mod forms;
+pub(crate) mod frame;
 mod logout;
-mod products;
 mod status;
 mod stored_files;
-mod tracking;
-mod watchlist;
-mod widgets;
+pub(crate) mod stored_items;
+pub(crate) mod tracking;
+pub(crate) mod widgets;
 
 use axum::{
     Extension, Router,
@@ -34,14 +34,15 @@ use self::{
     account::{login, settings},
     forms::actions,
     frame::{assets, layout::Section, response::Page},
-    products::{changes, compare, items, same_product, watch_submit},
     status::{live::LivePage, problems},
-    stored_files::{files, price_list},
-    tracking::{add, feeds, import, rules, site, sites},
+    stored_files::files,
+    stored_items::{changes, items},
+    tracking::{rules, site, sites},
     widgets::overview::Overviews,
 };
 pub(super) use self::{forms::console::Console, frame::layout::Frames, widgets::time::in_own_zone};
 use super::WebState;
+use crate::prices::ui::{add, compare, feeds, import, price_list, same_product, watch_submit, watchlist};
 
 /// Returns the routes of the pages that need only the database, and a redirect from `/`.
 pub(crate) fn routes(frames: Frames) -> Router<WebState> {

@@ -18,7 +18,7 @@ const FEEDS: &str = "SELECT revision, body FROM definitions WHERE kind = 'feed' 
 const HIDDEN: &str = "The page of the list's file shows the problems after a login.";
 
 /// Replaces the findings of those `runs` whose source is a feed with a secret by one that quotes nothing.
-pub(super) async fn hide_guarded(store: &Store, mut runs: Vec<(&String, &mut RunResult)>) -> Result<(), DatabaseError> {
+pub(crate) async fn hide_guarded(store: &Store, mut runs: Vec<(&String, &mut RunResult)>) -> Result<(), DatabaseError> {
     runs.retain(|(_, run)| !run.findings.is_empty());
     if runs.is_empty() || store.is_for_owner {
         return Ok(());

@@ -9,7 +9,7 @@ use symphony_prices::lists::PriceList;
 use symphony_protocols::sql::DatabaseError;
 
 use crate::items::present;
-use crate::lists::versions;
+use crate::prices::lists::versions;
 use crate::query::value;
 use crate::store::Store;
 

@@ -8,11 +8,11 @@ use serde::Deserialize;
 use symphony_model::{alert::Rules, definition::FeedTable, feed::FeedSettings, records::Token};
 use symphony_protocols::sql::DatabaseError;
 
-use crate::definitions::{names, removed_feed};
 use crate::items::update;
 use crate::query::{row, value};
 use crate::store::Store;
 use crate::write::Write;
+use crate::{definitions::names, prices::lists::removed_feed};
 
 /// Returns the list that the feed `$1` has most recently begun to store.
 const LAST_LIST: &str = "

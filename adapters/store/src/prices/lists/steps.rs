@@ -25,14 +25,14 @@ use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;
 use crate::definitions::names;
-use crate::items::{matching, update};
-use crate::lists::last;
-use crate::lists::versions;
 use crate::notices::{lifecycle, receivers};
+use crate::prices::lists::last;
+use crate::prices::lists::versions;
 use crate::query::value;
 use crate::sites::runs::RunRows;
 use crate::store::Store;
 use crate::write::Write;
+use crate::{items::update, prices::products::matching};
 
 const SAVE: &str = "
     UPDATE price_lists SET state = $2, attempts = 0, started_at_ms = $3, stored_row = $4, effect = $5,

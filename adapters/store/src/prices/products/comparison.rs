@@ -20,8 +20,8 @@ use symphony_prices::comparison::{
 };
 use symphony_protocols::{sql::DatabaseError, task};
 
-use crate::items::matching::{self, CandidateRow};
 use crate::items::present;
+use crate::prices::products::matching::{self, CandidateRow};
 use crate::query::cursor::{self, Cursor};
 use crate::query::value::{self, Values};
 use crate::store::{CachedOffers, Store};

@@ -11,7 +11,7 @@ use symphony_model::{
 use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;
-use crate::items::matching::{self, CandidateRow};
+use crate::prices::products::matching::{self, CandidateRow};
 use crate::query::session::Session;
 use crate::query::value::{self, Values};
 use crate::store::Store;

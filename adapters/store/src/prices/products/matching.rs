@@ -21,7 +21,7 @@ use symphony_model::{
 };
 use symphony_protocols::sql::DatabaseError;
 
-use crate::items::sources;
+use crate::prices::products::sources;
 use crate::query::session::{Rows, Session};
 use crate::query::value::{self, Values};
 

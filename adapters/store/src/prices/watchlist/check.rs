@@ -6,15 +6,15 @@ use symphony_model::{change::Change, item::Item};
 use symphony_prices::watchlist::{Check, ProductAlert};
 use symphony_protocols::sql::DatabaseError;
 
-use crate::alerts::after_check;
-use crate::alerts::offers;
 use crate::items::update;
+use crate::prices::offers;
+use crate::prices::watchlist::after_check;
+use crate::prices::watchlist::health;
+use crate::prices::watchlist::row;
+use crate::prices::watchlist::run::ProductRun;
+use crate::prices::watchlist::same_product;
+use crate::prices::watchlist::tracked;
 use crate::query::value;
-use crate::sites::tracked;
-use crate::watchlist::health;
-use crate::watchlist::row;
-use crate::watchlist::run::ProductRun;
-use crate::watchlist::same_product;
 use crate::write::Write;
 
 impl ProductRun<'_> {

@@ -7,9 +7,9 @@ use symphony_prices::watchlist::{Product, TrackedSite};
 use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;
-use crate::sites::tracked;
+use crate::prices::watchlist::row;
+use crate::prices::watchlist::tracked;
 use crate::store::Store;
-use crate::watchlist::row;
 use crate::write::Write;
 
 /// Most edits in one transaction. Each may derive a history.

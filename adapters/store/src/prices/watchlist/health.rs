@@ -13,9 +13,9 @@ use symphony_protocols::sql::DatabaseError;
 
 use crate::notices::{lifecycle, receivers};
 use crate::preferences;
-use crate::watchlist::list::{self, ProductSet};
-use crate::watchlist::run::{ProductRun, Products};
-use crate::watchlist::unsent::{CONNECTION, SHOP_PREFIX};
+use crate::prices::watchlist::list::{self, ProductSet};
+use crate::prices::watchlist::run::{ProductRun, Products};
+use crate::prices::watchlist::unsent::{CONNECTION, SHOP_PREFIX};
 use crate::write::Write;
 
 const WATCHES: &str = "

@@ -10,12 +10,12 @@ use symphony_model::{
 use symphony_prices::watchlist::{History, PriceStep, ProductRow};
 use symphony_protocols::sql::DatabaseError;
 
-use crate::items::matching;
+use crate::prices::products::matching;
+use crate::prices::watchlist::row;
 use crate::query::row::parse;
 use crate::query::session::Session;
 use crate::query::value::{self, Values};
 use crate::store::Store;
-use crate::watchlist::row;
 
 /// The JSON of a [`ProductRow`] as text: `{"summary":{…},"name":…}`.
 ///

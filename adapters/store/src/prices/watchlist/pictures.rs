@@ -5,8 +5,8 @@ use symphony_prices::watchlist::TrackedSite;
 use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;
+use crate::prices::watchlist::row;
 use crate::store::Store;
-use crate::watchlist::row;
 
 /// Most bytes of all pictures. Further products go without one.
 const TOTAL_SIZE_MAX: usize = 200 << 20;

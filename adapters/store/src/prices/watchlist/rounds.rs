@@ -11,10 +11,10 @@ use symphony_prices::watchlist::TrackedSite;
 use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;
+use crate::prices::watchlist::run::Products;
+use crate::prices::watchlist::same_product::{self, Questions};
 use crate::query::value;
 use crate::store::Store;
-use crate::watchlist::run::Products;
-use crate::watchlist::same_product::{self, Questions};
 use crate::write::Write;
 
 const CHECKS: &str = "

@@ -14,8 +14,8 @@ use crate::changes::history::{self, First};
 use crate::items::update;
 use crate::query::session::Session;
 use crate::query::value;
-use crate::sites::{runs, tracked};
 use crate::write::Write;
+use crate::{prices::watchlist::tracked, sites::runs};
 
 /// Most changes from which a history is derived.
 const CHANGES_MAX: u32 = 5_000;

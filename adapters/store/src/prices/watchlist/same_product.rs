@@ -13,10 +13,10 @@ use symphony_protocols::sql::DatabaseError;
 use crate::mails::outbox::Receivers;
 use crate::notices::{lifecycle, receivers};
 use crate::preferences;
+use crate::prices::watchlist::health;
+use crate::prices::watchlist::list::{self, ProductSet};
+use crate::prices::watchlist::run::Products;
 use crate::query::session::Session;
-use crate::watchlist::health;
-use crate::watchlist::list::{self, ProductSet};
-use crate::watchlist::run::Products;
 use crate::write::Write;
 
 /// The preference with the [`Questions`].

@@ -12,10 +12,10 @@ use symphony_protocols::sql::DatabaseError;
 use crate::changes::history;
 use crate::notices::lifecycle;
 use crate::preferences;
+use crate::prices::watchlist::list::{self, ProductSet};
+use crate::prices::watchlist::row;
 use crate::sites::runs;
 use crate::store::Store;
-use crate::watchlist::list::{self, ProductSet};
-use crate::watchlist::row;
 use crate::write::Write;
 
 /// The outages of a shop are a preference, whose name is this and the shop.

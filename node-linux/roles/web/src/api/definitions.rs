@@ -262,7 +262,7 @@ fn expected(headers: &HeaderMap) -> Result<Expected, Problem> {
     .ok_or_else(|| Problem::bad_request("send either If-Match with an ETag, or If-None-Match: *"))
 }
 
-pub(super) fn refused(refusal: Refusal) -> Problem {
+pub(crate) fn refused(refusal: Refusal) -> Problem {
     match refusal {
         Refusal::Missing(text) => Problem::not_found(text),
         Refusal::Changed(text) => Problem::new(StatusCode::PRECONDITION_FAILED).with_detail(text),

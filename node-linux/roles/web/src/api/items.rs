@@ -3,12 +3,11 @@
 //! A manager names the term, and gets its batch stored whole or not at all. Any other client may leave the term out. The
 //! good entries of such a client are stored, and the error names the others.
 //!
-//! `entries` parses the body, within the memory that `admission` grants. `moved_products` concerns only products that a
+//! `entries` parses the body, within the memory that `admission` grants. [`moved_products`] concerns only products that a
 //! scraper has found.
 
 mod admission;
 mod entries;
-mod moved_products;
 
 use std::{io, sync::atomic::Ordering};
 
@@ -43,7 +42,7 @@ use super::{
     authority::{self, Authorized},
     failure,
 };
-use crate::WebState;
+use crate::{WebState, prices::api::moved_products};
 
 /// Largest body of `POST /v1/items`, in bytes: a full batch of items of 32 KiB each.
 pub(crate) const BODY_SIZE_MAX: usize = 16 * 1024 * 1024;

@@ -30,8 +30,8 @@ use symphony_service::{
 };
 use symphony_store::{DatabaseError, with_heavy_permit};
 
-use super::{files::UPLOADS, uploads};
-use crate::WebState;
+use super::files::UPLOADS;
+use crate::{WebState, prices::api::uploads};
 
 /// The latest changes that a rule is tried on. They are fewer if they or their items are large.
 const TRIED_MAX: usize = 1000;

@@ -1,10 +1,9 @@
 //! Turns waiting alerts, ended runs and new files into rows of the outbox, on the leader. Managers send the rows.
 //!
 //! The way of an alert is [`bundle_alerts`]. Before it, `pace` may delay the alert after a burst, and `release` ends the wait
-//! for the first run of a site or for the round of a shop. `products` adds what is known of tracked products.
+//! for the first run of a site or for the round of a shop. `prices::leader::products` adds what is known of tracked products.
 
 mod pace;
-mod products;
 mod release;
 
 use std::time::Duration;
@@ -15,9 +14,12 @@ use symphony_notify::preferences::MailServer;
 use symphony_store::{Bundle, DatabaseError};
 use tokio::time::Instant;
 
-use self::{pace::Pace, products::TrackedProducts};
+use self::pace::Pace;
 use super::task::LeaderTask;
-use crate::WebState;
+use crate::{
+    WebState,
+    prices::leader::products::{self, TrackedProducts},
+};
 
 /// Time between searches for alerts that are due.
 const EVERY: Duration = Duration::from_secs(1);

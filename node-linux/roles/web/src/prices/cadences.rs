@@ -14,7 +14,7 @@ use crate::definitions::Defined;
 
 /// What the cadences are made of, by shop.
 #[derive(Default)]
-pub(super) struct Cadences {
+pub(crate) struct Cadences {
     /// The stored times that were needed so far. They never change.
     first_rounds_ms: HashMap<String, i64>,
     shortest_intervals_ms: HashMap<String, i64>,
@@ -22,7 +22,7 @@ pub(super) struct Cadences {
 
 impl Cadences {
     /// Takes the intervals of the products that are not paused.
-    pub(super) fn follow(&mut self, defined: &Defined) {
+    pub(crate) fn follow(&mut self, defined: &Defined) {
         self.shortest_intervals_ms.clear();
         for site in defined.products.values().filter(|site| !site.is_paused) {
             let Some(every_ms) = interval_ms(site) else { continue };
@@ -32,7 +32,7 @@ impl Cadences {
     }
 
     /// Returns the cadence for a check that is granted now.
-    pub(super) async fn get(
+    pub(crate) async fn get(
         &mut self,
         database: &Store,
         token: &Token,

@@ -7,7 +7,7 @@ use symphony_notify::{describe_list_state, encoded, list_page, many, product_pag
 use symphony_store::{DatabaseError, ItemMoves, Store};
 
 use super::entry::{ProblemDetail, ProblemEntry, ProblemKind};
-use crate::{WebState, definitions::Defined, watchlist};
+use crate::{WebState, definitions::Defined, prices::watchlist};
 
 pub(super) async fn products(web: &WebState) -> Result<Vec<ProblemEntry>, DatabaseError> {
     let entries = watchlist::with_problems(web).await?.into_iter().filter_map(|product| {

@@ -1,4 +1,3 @@
-//! The pages about stored files: their list, and the rows of one file.
+//! The list of stored files.
 
 pub(crate) mod files;
-pub(crate) mod price_list;

@@ -1,8 +1,5 @@
-//! The pages that choose what is tracked and reported: Sites, Lists, Rules, and the forms that add to them.
+//! The pages that choose what is tracked and reported: Sites and Rules, with their forms.
 
-pub(crate) mod add;
-pub(crate) mod feeds;
-pub(crate) mod import;
 pub(crate) mod rules;
 pub(crate) mod site;
 mod site_card;

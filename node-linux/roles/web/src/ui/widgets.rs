@@ -1,8 +1,7 @@
-//! Pieces of HTML that several pages show: values, times, prices, and the filters and links of lists.
+//! Pieces of HTML that several pages show: values, times, and the filters and links of lists.
 
 pub(crate) mod fields;
 pub(crate) mod list;
-pub(crate) mod offer;
 pub(crate) mod overview;
 pub(crate) mod rule_summary;
 pub(crate) mod time;

@@ -109,6 +109,7 @@ const MOVES: &[(&str, &str)] = &[
     ("symphony_manager::consumer::round", "symphony_manager::consumer::attempt"),
     // Names of release 0.2.6.
     ("symphony_pipeline", "symphony_routes"),
+    ("symphony_web::leader::price_lists", "symphony_web::prices::leader::price_lists"),
 ];
 
 /// Returns the directives that give moved modules the levels of their old names. Of two directives for one module the
@@ -181,7 +182,12 @@ mod tests {
             ("symphony::roles", "symphony_cluster::exec", "symphony_cluster::keys"),
             ("symphony::web::leadership", "symphony_web::leadership", "symphony_web::api::files"),
             ("symphony_pipeline", "symphony_manager::consumer", "symphony_scraper"),
-            ("symphony_pipeline::web::feeds", "symphony_web::leader::price_lists", "symphony_web::leader::retention"),
+            (
+                "symphony_pipeline::web::feeds",
+                "symphony_web::prices::leader::price_lists",
+                "symphony_web::leader::retention",
+            ),
+            ("symphony_web::leader", "symphony_web::prices::leader::price_lists::import", "symphony_web::node"),
             ("symphony_pipeline", "symphony_routes::export::body", "symphony_raft"),
             ("symphony_pipeline::database", "symphony_routes::database", "symphony_routes::problem"),
             ("symphony::web::failure", "symphony_routes::problem", "symphony_routes::database"),

@@ -22,8 +22,10 @@ use symphony_service::{
 };
 use symphony_store::MatchChoice;
 
-use super::{authority, failure};
-use crate::WebState;
+use crate::{
+    WebState,
+    api::{authority, failure},
+};
 
 /// The path of the shops and feeds.
 pub(crate) const SOURCES_PATH: &str = "/v1/comparison/sources";

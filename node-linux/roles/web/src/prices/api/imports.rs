@@ -32,8 +32,11 @@ use symphony_store::{DatabaseError, ProductEdit};
 use url::Url;
 
 use self::names::SiteNames;
-use super::{authority, failure, files::UPLOADS, uploads, watchlist::edit::own_title};
-use crate::WebState;
+use super::{uploads, watchlist::edit::own_title};
+use crate::{
+    WebState,
+    api::{authority, failure, files::UPLOADS},
+};
 
 /// Most sites in one import.
 pub(crate) const IMPORTED_MAX: usize = 2000;

@@ -12,7 +12,7 @@ use symphony_store::{DatabaseError, MessageBatch, Store};
 use crate::definitions::Defined;
 
 /// Gives the moved products in a batch the ids under which they are stored.
-pub(super) async fn restore_ids(
+pub(crate) async fn restore_ids(
     database: &Store,
     defined: &Defined,
     batch: &mut MessageBatch,

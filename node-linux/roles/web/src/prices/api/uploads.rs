@@ -22,11 +22,14 @@ use symphony_service::{
 };
 use symphony_store::FetchedFile;
 
-use super::{
-    authority, failure,
-    files::{CONTENT_SIZE_MAX, UPLOADS},
+use crate::{
+    WebState,
+    api::{
+        authority, failure,
+        files::{CONTENT_SIZE_MAX, UPLOADS},
+    },
+    prices::stored_file,
 };
-use crate::{WebState, stored_file};
 
 /// What an upload is for.
 #[derive(Default, Deserialize, JsonSchema)]

@@ -23,8 +23,10 @@ use symphony_service::{
     openapi::{HttpMethod, Operation},
 };
 
-use super::{authority, failure};
-use crate::WebState;
+use crate::{
+    WebState,
+    api::{authority, failure},
+};
 
 /// A watch to set. It needs `price_below`, `back_in_stock` or both.
 #[derive(Deserialize, JsonSchema)]

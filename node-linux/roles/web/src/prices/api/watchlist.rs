@@ -28,7 +28,7 @@ use self::{
 };
 use crate::{
     WebState,
-    watchlist::{self, Products},
+    prices::watchlist::{self, Products},
 };
 
 /// The path of the list.

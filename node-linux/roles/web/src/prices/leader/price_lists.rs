@@ -21,8 +21,7 @@ use symphony_faults::WriteKind;
 use symphony_model::{feed::ListState, records::Token};
 use symphony_store::{DatabaseError, FetchedFile};
 
-use super::task::LeaderTask;
-use crate::{WebState, definitions::Feeds};
+use crate::{WebState, definitions::Feeds, leader::task::LeaderTask};
 
 /// Time between searches for lists. A file that this node stores starts one at once.
 const EVERY: Duration = Duration::from_secs(1);

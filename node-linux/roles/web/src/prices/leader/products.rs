@@ -7,24 +7,24 @@ use symphony_store::{Bundle, DatabaseError, RunSummary, Store};
 
 use crate::{
     WebState,
-    watchlist::{labels::Labels, verdicts::Verdicts},
+    prices::watchlist::{labels::Labels, verdicts::Verdicts},
 };
 
 /// The labels and verdicts of all tracked products.
-pub(super) struct TrackedProducts {
+pub(crate) struct TrackedProducts {
     labels: Labels,
     verdicts: Verdicts,
 }
 
 impl TrackedProducts {
-    pub(super) async fn read(web: &WebState) -> Result<Self, DatabaseError> {
+    pub(crate) async fn read(web: &WebState) -> Result<Self, DatabaseError> {
         let labels = Labels::read(&web.database).await?;
         let verdicts = Verdicts::read(web).await?;
         Ok(Self { labels, verdicts })
     }
 
     /// Gives `notices` the verdicts on the changes of a bundle, and replaces the generated names of sites by their labels.
-    pub(super) fn prepare(&self, notices: Notices, recipients: &mut Recipients, bundle: &mut Bundle) -> Notices {
+    pub(crate) fn prepare(&self, notices: Notices, recipients: &mut Recipients, bundle: &mut Bundle) -> Notices {
         // A webhook gets the changes as they are stored.
         let Bundle::Mail(changes) = bundle else { return notices };
 
@@ -42,7 +42,7 @@ impl TrackedProducts {
 
 /// Replaces the generated names of sites in the changes of a summary by their labels. Returns the shop if the summary's own
 /// site is a tracked product.
-pub(super) async fn label_summary(database: &Store, summary: &mut RunSummary) -> Result<Option<String>, DatabaseError> {
+pub(crate) async fn label_summary(database: &Store, summary: &mut RunSummary) -> Result<Option<String>, DatabaseError> {
     let labels = Labels::read_some(database, &named_sites(summary)).await?;
     labels.apply_to_changes(&mut summary.changes.first);
     Ok(labels.shop(&summary.site).map(str::to_owned))

@@ -7,8 +7,7 @@ use symphony_model::{health::Health, notice::Presence, records::Token};
 use symphony_store::{DatabaseError, ProductEdit, ProductSet};
 use tokio::time::Instant;
 
-use super::task::LeaderTask;
-use crate::{WebState, watchlist};
+use crate::{WebState, leader::task::LeaderTask, prices::watchlist};
 
 /// Time between the task's cycles.
 const EVERY: Duration = Duration::from_secs(1);

@@ -28,11 +28,20 @@ use url::Url;
 
 use self::background::Jobs;
 pub(crate) use self::pick::{correct, correction};
-use super::{import, site};
+use super::import;
 use crate::{
-    api::{
-        imports::{IMPORTED_MAX, Import, ImportReport, WantedSite, urls},
-        watchlist::edit::parse_least_fall,
+    prices::{
+        api::{
+            imports::{IMPORTED_MAX, Import, ImportReport, WantedSite, urls},
+            watchlist::edit::parse_least_fall,
+        },
+        ui::{
+            offer,
+            watchlist::{
+                done::Done,
+                settings::{FALLS, LEAST_FALL, falls},
+            },
+        },
     },
     ui::{
         account::settings,
@@ -41,12 +50,9 @@ use crate::{
             operator::{Operator, Submitted},
         },
         frame::{layout::Section, response::Page},
-        products::items,
-        watchlist::{
-            done::Done,
-            settings::{FALLS, LEAST_FALL, falls},
-        },
-        widgets::{fields, list, offer},
+        stored_items::items,
+        tracking::site,
+        widgets::{fields, list},
     },
 };
 

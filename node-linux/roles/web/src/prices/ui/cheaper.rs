@@ -27,16 +27,16 @@ const CROSSING: Input = Input::new(
 );
 const ANY_FALL: Input = Input::new("any_fall", "Smaller falls count too", Control::Checkbox, "");
 
-pub(super) const INPUTS: [Input; 4] = [FALL, TARGET, CROSSING, ANY_FALL];
+pub(crate) const INPUTS: [Input; 4] = [FALL, TARGET, CROSSING, ANY_FALL];
 
 /// Returns the inputs to show. They are two, unless the rule has both keys of one way.
-pub(super) fn shown(data: &FormData) -> impl Iterator<Item = Input> {
+pub(crate) fn shown(data: &FormData) -> impl Iterator<Item = Input> {
     let is_offered = |input: &Input| input.key == FALL.key || (input.key == TARGET.key && !data.has(CROSSING.key));
     INPUTS.into_iter().filter(move |input| is_offered(input) || data.has(input.key))
 }
 
 /// Shows `any_fall` as a fall by at least 0 %.
-pub(super) fn fold_any_fall(data: &mut FormData) {
+pub(crate) fn fold_any_fall(data: &mut FormData) {
     if data.has(ANY_FALL.key) && !data.has(FALL.key) {
         data.set(FALL.key, "0");
         data.set(ANY_FALL.key, "");
@@ -44,7 +44,7 @@ pub(super) fn fold_any_fall(data: &mut FormData) {
 }
 
 /// Takes a fall by 0 % for `any_fall`, which ignores a flapping cent, unless the rule has had that percentage `before`.
-pub(super) fn unfold_any_fall(typed: &FormData, before: &Value) -> FormData {
+pub(crate) fn unfold_any_fall(typed: &FormData, before: &Value) -> FormData {
     let is_zero = |data: &FormData| data.get(FALL.key).trim_end_matches([' ', '%']).parse() == Ok(0.0);
     let mut data = typed.clone();
     if is_zero(typed) && !is_zero(&FormData::from_settings(before, &[FALL])) {

@@ -24,15 +24,15 @@ use symphony_prices::comparison::{
 };
 use symphony_store::DatabaseError;
 
-use super::items;
 use crate::{
     WebState,
-    api::comparison::ComparisonQuery,
+    prices::api::comparison::ComparisonQuery,
     ui::{
         frame::{
             layout::{self, Frames, Section},
             response::Page,
         },
+        stored_items::items,
         widgets::{list, time, value},
     },
 };

@@ -5,7 +5,7 @@ use symphony_notify::{many, product_page};
 use symphony_protocols::http::Problem;
 
 use crate::{
-    api::imports::ImportReport,
+    prices::api::imports::ImportReport,
     ui::{
         forms::{
             form::{self, Control, FormData, INTERVALS, Input},

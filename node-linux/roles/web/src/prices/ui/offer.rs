@@ -8,7 +8,7 @@ use symphony_model::{
     stock::Stock,
 };
 
-use super::value;
+use crate::ui::widgets::value;
 
 /// Returns "old → new", and the change in percent if the two prices can be compared.
 pub(crate) fn from_to(old: &Money, new: &Money) -> Markup {

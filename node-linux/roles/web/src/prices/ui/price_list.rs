@@ -20,13 +20,14 @@ use symphony_store::DatabaseError;
 use tokio::sync::Semaphore;
 
 use crate::{
-    WebState, guarded_files, stored_file,
+    WebState, guarded_files,
+    prices::stored_file,
     ui::{
         frame::{
             layout::{self, Frames, Section},
             response::Page,
         },
-        products::items,
+        stored_items::items,
         widgets::{list, time, value},
     },
 };

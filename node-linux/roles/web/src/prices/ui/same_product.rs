@@ -21,16 +21,16 @@ use symphony_protocols::http::Problem;
 use symphony_routes::problem::read_failed;
 use symphony_store::{DatabaseError, Store};
 
-use super::items;
 use crate::{
-    api::comparison::MatchRequest,
+    prices::{api::comparison::MatchRequest, ui::offer},
     ui::{
         forms::{
             form,
             operator::{Operator, Submitted},
         },
         frame::{layout::Section, response::Page},
-        widgets::{offer, time},
+        stored_items::items,
+        widgets::time,
     },
 };
 

@@ -16,12 +16,14 @@ use symphony_model::{
 use symphony_routes::access::session::Session;
 use symphony_store::DatabaseError;
 
-use super::items;
 use crate::{
     WebState,
-    api::watches::watch_id,
     leadership::Leadership,
-    ui::widgets::{list, rule_summary, value},
+    prices::api::watches::watch_id,
+    ui::{
+        stored_items::items,
+        widgets::{list, rule_summary, value},
+    },
 };
 
 /// The fields of the form, as they were typed.

@@ -10,17 +10,14 @@ use symphony_model::{item::Money, price::typed_amount};
 use symphony_protocols::http::Problem;
 use symphony_routes::access::session::Session;
 
-use super::{
-    chart::ChartView,
-    item, items,
-    watch::{Refusal, WatchForm},
-};
+use super::watch::{Refusal, WatchForm};
 use crate::{
     WebState,
-    api::watches::{self, WatchRequest, watch_id},
+    prices::api::watches::{self, WatchRequest, watch_id},
     ui::{
         forms::{form, operator},
         frame::layout::Frames,
+        stored_items::{chart::ChartView, item, items},
     },
 };
 

@@ -1,13 +1,13 @@
 //! The watchlist, and the page of a tracked product.
 
-pub(super) mod actions;
-pub(super) mod address;
+pub(crate) mod actions;
+pub(crate) mod address;
 pub(super) mod done;
 mod facts;
-pub(super) mod list;
-pub(super) mod picture;
+pub(crate) mod list;
+pub(crate) mod picture;
 mod prices;
-pub(super) mod product;
+pub(crate) mod product;
 mod row;
 pub(super) mod settings;
 
@@ -20,14 +20,16 @@ use axum::{
 };
 
 use self::product::ProductPage;
-use super::{
-    frame::layout::Frames,
-    products::{chart::ChartView, item, items},
+use crate::{
+    WebState,
+    ui::{
+        frame::layout::Frames,
+        stored_items::{chart::ChartView, item, items},
+    },
 };
-use crate::WebState;
 
 /// `GET /app/`: the watchlist if there are tracked products. Otherwise, or with one of its parameters, the list of items.
-pub(super) async fn start_page(State(web): State<WebState>, request: Request) -> Response {
+pub(crate) async fn start_page(State(web): State<WebState>, request: Request) -> Response {
     let query = request.uri().query().unwrap_or_default().as_bytes();
     let wants_items = url::form_urlencoded::parse(query).any(|(name, _)| items::PARAMETERS.contains(&&*name));
     if !wants_items && web.definitions.current().await.is_ok_and(|defined| defined.has_products()) {
@@ -38,7 +40,7 @@ pub(super) async fn start_page(State(web): State<WebState>, request: Request) ->
 }
 
 /// `GET /app/items/{id}`. The variants of a tracked product share its page.
-pub(super) async fn item_page(
+pub(crate) async fn item_page(
     State(web): State<WebState>,
     Extension(frames): Extension<Frames>,
     Path(id): Path<String>,

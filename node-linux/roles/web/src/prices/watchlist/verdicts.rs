@@ -7,7 +7,7 @@ use symphony_prices::watchlist::{ProductView, Verdict};
 use symphony_store::DatabaseError;
 use url::Url;
 
-use crate::{WebState, watchlist};
+use crate::{WebState, prices::watchlist};
 
 /// All tracked products.
 #[derive(Default)]

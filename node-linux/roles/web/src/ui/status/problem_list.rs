@@ -5,11 +5,9 @@ use symphony_model::feed::ListState;
 use symphony_routes::access::session::Session;
 
 use crate::{
+    prices::ui::price_list,
     problems::{ProblemDetail, ProblemEntry, ProblemKind},
-    ui::{
-        stored_files::price_list,
-        widgets::{time, value},
-    },
+    ui::widgets::{time, value},
 };
 
 /// Most entries of a section.

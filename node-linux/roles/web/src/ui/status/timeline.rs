@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use symphony_cluster::operate::{Cluster, ClusterReport, LeaderChange};
 
 use crate::ui::{
-    products::chart::{percent, position},
+    stored_items::chart::{percent, position},
     widgets::{time, value},
 };
 

@@ -18,14 +18,14 @@ use symphony_store::{DatabaseError, Store};
 use super::items;
 use crate::{
     WebState,
+    prices::{ui::offer, watchlist::labels::Labels},
     ui::{
         frame::{
             layout::{self, Frames, Section},
             response::Page,
         },
-        widgets::{fields, list, offer, overview::Overviews, time, value},
+        widgets::{fields, list, overview::Overviews, time, value},
     },
-    watchlist::labels::Labels,
 };
 
 const PATH: &str = "/app/changes";

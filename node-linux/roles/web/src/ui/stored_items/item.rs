@@ -24,19 +24,24 @@ use super::{
     chart::{Chart, ChartView, OtherLines, Subject},
     item_trace, items,
     numbers::Numbers,
-    price_history, same_product,
-    watch::{Refusal, WatchSection},
+    price_history,
 };
 use crate::{
     WebState,
+    prices::{
+        ui::{
+            offer, same_product,
+            watch::{Refusal, WatchSection},
+        },
+        watchlist::labels::Labels,
+    },
     ui::{
         frame::{
             layout::{self, Frames, Section},
             response::Page,
         },
-        widgets::{fields, list, offer, time, value},
+        widgets::{fields, list, time, value},
     },
-    watchlist::labels::Labels,
 };
 
 /// Changes that the page shows.

@@ -26,18 +26,18 @@ use symphony_routes::access::session::Session;
 use crate::{
     WebState,
     definitions::Defined,
+    prices::{ui::offer, watchlist::labels::Labels},
     ui::{
         frame::{
             layout::{self, Frames, Section},
             response::Page,
         },
         widgets::{
-            fields, list, offer,
+            fields, list,
             overview::{Overview, Overviews},
             time, value,
         },
     },
-    watchlist::labels::Labels,
 };
 
 /// Most fields shown below a title.

@@ -1,7 +1,5 @@
 //! The page `/app/rules`, and the form that creates, edits and tries a rule.
 
-mod cheaper;
-
 use axum::{
     extract::{Path, Query},
     http::Method,
@@ -20,6 +18,7 @@ use symphony_routes::previews::SampleRequest;
 
 use crate::{
     api::previews::RuleTrial,
+    prices::ui::cheaper,
     ui::{
         forms::{
             actions::{self, Action, Done},
@@ -27,7 +26,7 @@ use crate::{
             operator::{Operator, Submitted},
         },
         frame::{layout::Section, response::Page},
-        products::changes,
+        stored_items::changes,
         widgets::{
             list::{self, Cursor},
             rule_summary::{details, events, url},

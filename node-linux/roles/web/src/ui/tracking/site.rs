@@ -23,7 +23,7 @@ use crate::ui::{
         operator::{Operator, Submitted},
     },
     frame::{layout::Section, response::Page},
-    products::items,
+    stored_items::items,
     widgets::{list, rule_summary, time, value},
 };
 

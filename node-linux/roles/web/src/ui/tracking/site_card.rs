@@ -11,11 +11,13 @@ use symphony_model::{
 };
 use symphony_notify::{encoded, many};
 
-use super::feeds;
-use crate::ui::{
-    forms::actions,
-    products::{changes, items},
-    widgets::{list, time, value},
+use crate::{
+    prices::ui::feeds,
+    ui::{
+        forms::actions,
+        stored_items::{changes, items},
+        widgets::{list, time, value},
+    },
 };
 
 /// Where the card of a site stands.

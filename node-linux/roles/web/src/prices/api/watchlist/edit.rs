@@ -23,7 +23,7 @@ use symphony_store::ProductEdit;
 use url::Url;
 
 use super::writer::{self, Writer};
-use crate::{WebState, api::imports::urls};
+use crate::{WebState, prices::api::imports::urls};
 
 /// Longest title, in characters.
 const TITLE_LEN_MAX: usize = 200;

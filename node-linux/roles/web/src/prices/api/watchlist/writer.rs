@@ -17,7 +17,7 @@ use crate::{
     WebState,
     api::{authority, definitions::refused, failure},
     definitions::Defined,
-    watchlist,
+    prices::watchlist,
 };
 
 /// One request's access to the database.

@@ -14,7 +14,7 @@ use symphony_prices::lists::{FeedMemory, LastList, PriceList};
 use symphony_protocols::task;
 use symphony_store::{DatabaseError, Store};
 
-use crate::stored_file;
+use crate::prices::stored_file;
 
 /// Unfinished attempts after which a list is read without the former list. Reading the former list may be what kills the
 /// leaders, for example by using up their memory.

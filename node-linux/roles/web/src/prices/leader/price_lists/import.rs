@@ -29,7 +29,7 @@ use super::{
     steps::{BATCH_ITEMS, Steps},
     unreadable,
 };
-use crate::{WebState, alerting::Alerting, definitions::Definitions, stored_file};
+use crate::{WebState, alerting::Alerting, definitions::Definitions, prices::stored_file};
 
 /// Most attempts to read a list. A list that needs more memory than a node has must not kill one leader after the other.
 const READ_ATTEMPTS_MAX: i64 = 3;

@@ -8,7 +8,7 @@ use symphony_protocols::task;
 use symphony_store::{DatabaseError, Store};
 
 use super::unreadable;
-use crate::stored_file;
+use crate::prices::stored_file;
 
 /// Most rows of all newer lists together. Their ids are in memory.
 const NEWER_ROWS_MAX: u64 = 100_000;

@@ -8,7 +8,7 @@ use symphony_prices::lists::FeedMemory;
 use symphony_protocols::task;
 use symphony_store::{DatabaseError, Store};
 
-use crate::stored_file;
+use crate::prices::stored_file;
 
 /// Reads the last workbook of a feed again, unless its percentages are known. It changes no item.
 pub(super) async fn complete(database: &Store, token: &Token, feed: &FeedSettings) -> Result<(), DatabaseError> {

@@ -12,7 +12,7 @@ use url::Url;
 
 use super::{ADDRESSES, SITE, choices, previewer::Previewer, save, summary, with_choices};
 use crate::{
-    api::imports::WantedSite,
+    prices::api::imports::WantedSite,
     ui::{
         forms::{
             form::{self, FormData},

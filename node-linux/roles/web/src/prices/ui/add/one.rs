@@ -20,14 +20,13 @@ use super::{
     save, summary, variants, with_choices,
 };
 use crate::{
-    api::imports::WantedSite,
+    prices::{api::imports::WantedSite, ui::watchlist::done::Done},
     ui::{
         forms::{
             form::{self, Control, FormData, Input},
             operator::Operator,
         },
         frame::{layout::Section, response::Page},
-        watchlist::done::Done,
         widgets::value,
     },
 };

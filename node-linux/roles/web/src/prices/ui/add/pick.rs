@@ -15,15 +15,17 @@ use symphony_notify::product_page;
 use symphony_protocols::http::Problem;
 
 use super::{background::Jobs, previewer::Previewer, summary};
-use crate::ui::{
-    forms::{
-        form::{self, FormData},
-        operator::{Operator, Submitted},
+use crate::{
+    prices::ui::watchlist::done::Done,
+    ui::{
+        forms::{
+            form::{self, FormData},
+            operator::{Operator, Submitted},
+        },
+        frame::{layout::Section, response::Page},
+        tracking::site,
+        widgets::value,
     },
-    frame::{layout::Section, response::Page},
-    tracking::site,
-    watchlist::done::Done,
-    widgets::value,
 };
 
 pub(super) const NEEDS_BROWSER: &str =

@@ -7,7 +7,7 @@ use serde_json::json;
 use url::Url;
 
 use crate::{
-    api::imports::urls,
+    prices::api::imports::urls,
     ui::{
         account::login,
         forms::{form::FormData, operator::Operator},

@@ -10,7 +10,7 @@ use symphony_notify::encoded;
 use symphony_protocols::http::Problem;
 
 use crate::{
-    api::comparison::{RoleRequest, SOURCES_PATH, SourceList},
+    prices::api::comparison::{RoleRequest, SOURCES_PATH, SourceList},
     ui::{
         forms::{
             form::FormData,

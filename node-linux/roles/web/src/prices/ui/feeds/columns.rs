@@ -19,6 +19,7 @@ use symphony_routes::previews::Upload;
 use super::{LINK, file_input, url};
 use crate::{
     api::previews::ListRequest,
+    prices::ui::price_list,
     ui::{
         forms::{
             actions::{self, Action, Done},
@@ -26,7 +27,6 @@ use crate::{
             operator::{Operator, Submitted},
         },
         frame::{layout::Section, response::Page},
-        stored_files::price_list,
         widgets::{list, value},
     },
 };

@@ -15,7 +15,10 @@ use symphony_routes::problem::read_failed;
 
 use super::done::Done;
 use crate::{
-    api::watchlist::actions::{ActionReport, ActionRequest, PRODUCTS_MAX, ProductAction},
+    prices::{
+        api::watchlist::actions::{ActionReport, ActionRequest, PRODUCTS_MAX, ProductAction},
+        watchlist,
+    },
     ui::{
         forms::{
             form::FormData,
@@ -24,7 +27,6 @@ use crate::{
         },
         frame::layout::Section,
     },
-    watchlist,
 };
 
 /// The path of the watchlist, and of its buttons.

@@ -13,7 +13,7 @@ use symphony_prices::watchlist::ProductView;
 
 use super::{done::Done, product::ProductPage};
 use crate::{
-    api::{self, watchlist::edit::ProductPatch},
+    prices::api::{self, watchlist::edit::ProductPatch},
     ui::forms::{
         form::{self, Control, FormData, Input},
         operator::Submitted,

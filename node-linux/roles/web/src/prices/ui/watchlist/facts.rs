@@ -5,7 +5,7 @@ use symphony_model::{health::Health, price::percent, stock::Stock};
 use symphony_notify::{verdict_label, verdict_reasons};
 use symphony_prices::watchlist::{ProductView, Rating, Verdict};
 
-use crate::ui::widgets::{offer, value};
+use crate::{prices::ui::offer, ui::widgets::value};
 
 /// Returns the health of a product, or the stock of a current one. A last known stock is never shown.
 pub(super) fn state(product: &ProductView) -> Markup {

@@ -21,7 +21,10 @@ use super::{
 };
 use crate::{
     WebState,
-    api::watchlist::WatchlistQuery,
+    prices::{
+        api::watchlist::WatchlistQuery,
+        watchlist::{self, Products},
+    },
     ui::{
         frame::{
             layout::{self, Frames, Section},
@@ -29,7 +32,6 @@ use crate::{
         },
         widgets::{list, value},
     },
-    watchlist::{self, Products},
 };
 
 /// The parts of the list, each with its label and the class of its number.

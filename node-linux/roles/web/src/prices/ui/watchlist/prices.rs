@@ -6,7 +6,7 @@ use symphony_notify::product_page;
 use symphony_prices::watchlist::{History, IgnoredPrice, ProductView, StepKind, target_text};
 
 use crate::{
-    api::watchlist::edit::ProductPatch,
+    prices::api::watchlist::edit::ProductPatch,
     ui::{forms::form::FormData, widgets::time},
 };
 

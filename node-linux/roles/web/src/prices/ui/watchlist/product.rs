@@ -25,7 +25,12 @@ use super::{
     facts, picture, prices, settings,
 };
 use crate::{
-    api, problems,
+    prices::api,
+    prices::{
+        ui::{same_product, watch::WatchSection},
+        watchlist,
+    },
+    problems,
     ui::{
         account,
         forms::{
@@ -36,14 +41,12 @@ use crate::{
             layout::{self, Frames, Section},
             response::Page,
         },
-        products::{
+        stored_items::{
             chart::{Chart, ChartView, OtherLines, Subject},
-            item, items, same_product,
-            watch::WatchSection,
+            item, items,
         },
         widgets::{fields, list, rule_summary, time, value},
     },
-    watchlist,
 };
 
 /// A request for the page.

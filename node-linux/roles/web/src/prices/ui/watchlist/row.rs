@@ -8,7 +8,7 @@ use symphony_notify::product_page;
 use symphony_prices::watchlist::{PriceStep, ProductView};
 
 use super::{actions, facts, picture};
-use crate::ui::{products::chart, widgets::time};
+use crate::ui::{stored_items::chart, widgets::time};
 
 /// The latest steps of a price that its small chart shows.
 pub(super) const STEPS_DRAWN: usize = 40;

@@ -8,7 +8,7 @@ use symphony_prices::watchlist::{ProductView, target_text};
 use symphony_protocols::http::Problem;
 
 use crate::{
-    api::watchlist::edit::{AlertRequest, ProductPatch, parse_least_fall},
+    prices::api::watchlist::edit::{AlertRequest, ProductPatch, parse_least_fall},
     ui::forms::form::{Control, FormData, INTERVALS, Input},
 };
 
