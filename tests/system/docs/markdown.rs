@@ -46,7 +46,7 @@ impl Page {
     /// Returns all pages but the changelog, which describes earlier versions.
     pub(crate) fn all() -> Vec<Self> {
         let mut names = Vec::new();
-        for folder in ["", "core", "docs", "tests"] {
+        for folder in ["", "adapters", "core", "docs", "node-linux", "tests"] {
             for entry in repository().join(folder).read_dir().unwrap().flatten() {
                 let path = entry.path();
                 if path.extension().is_some_and(|extension| extension == "md") && !path.ends_with("CHANGELOG.md") {
