@@ -4,10 +4,8 @@
 //! |---|---|
 //! | every item | `state` applies a message, `order` tells the later of two states, `fields` finds nested values, `reading` recognises corrections |
 //! | offers | `prices` compares price and stock, `price_notes` remembers them, `offers` and `product` compare shops |
-//! | lists | `former_list` recognises their corrections |
 
 mod fields;
-mod former_list;
 mod offers;
 pub mod order;
 mod price_notes;
@@ -23,7 +21,6 @@ use serde_json::Value;
 
 pub use self::{
     fields::ValueChange,
-    former_list::{FormerList, FormerRow, FormerRows},
     offers::{Candidate, OFFERS_MAX, Offers},
     price_notes::{LastKnown, PriceNotes},
     prices::Offer,

@@ -16,7 +16,7 @@ pub async fn upload(database: &Database, path: &str, modified_at_ms: i64, conten
     let file = NewFile { path, modified_at_ms, content_type, sha256, content: content.into() };
     until("a leader that stores the file", async || {
         let leader = database.leader().await.ok()??;
-        Store::store_file(&database, &leader.token, &file, None).await.ok()
+        Store::store_file(database, &leader.token, &file, None).await.ok()
     })
     .await;
     file.sha256

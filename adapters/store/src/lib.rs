@@ -4,8 +4,8 @@
 //! that has been replaced cannot write: the call returns [`DatabaseError::Fenced`], and has changed nothing. Every call
 //! may return [`DatabaseError::Unavailable`].
 //!
-//! What counts as a change, which alert it raises and whether a list is held are functions of `symphony-model`. The store
-//! reads their inputs, and writes their results. It makes a few decisions itself, between its statements:
+//! What counts as a change, which alert it raises and whether a list is held are functions of `symphony-model` and
+//! `symphony-prices`. The store reads their inputs, and writes their results. It makes a few decisions itself, between its statements:
 //!
 //! - `fence::promotion`: whether a cluster may take the database over.
 //! - `alerts::raised`, `prices::watchlist::after_check`: which of several alerts about one change are kept or merged.

@@ -2,6 +2,7 @@
 
 mod comparison;
 mod fields;
+mod former;
 mod judgement;
 mod keyless;
 mod last;
@@ -19,6 +20,7 @@ use symphony_model::feed::{FeedSettings, ListState};
 pub use self::{
     comparison::{ItemComparison, ItemSummary, ListSample, SampledRow},
     fields::ListFields,
+    former::{FormerList, FormerRow, FormerRows},
     judgement::{ListDifference, ListJudgement, judge},
     keyless::KeylessRows,
     last::LastList,

@@ -197,7 +197,7 @@ async fn leave(database: &Database, token: &Token, site: &str, id: &str) {
 async fn all(database: &Database, selection: &ItemSelection, limit: u32) -> Vec<String> {
     let (mut found, mut cursor) = (Vec::new(), None::<String>);
     loop {
-        let page = Store::items(&database, selection, cursor.as_deref(), Some(limit)).await.unwrap();
+        let page = Store::items(database, selection, cursor.as_deref(), Some(limit)).await.unwrap();
         found.extend(ids(&page.rows));
         cursor = page.next;
         if cursor.is_none() {

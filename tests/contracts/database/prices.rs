@@ -69,7 +69,7 @@ async fn a_packed_change_is_read_as_it_was_made(url: String) {
 async fn found(database: &Database, search: &str, [field, value]: [&str; 2]) -> Vec<String> {
     let [search, field, value] = [search, field, value].map(|text| Some(text.to_owned()));
     let page =
-        Store::items(&database, &ItemSelection { search, field, value, ..ItemSelection::default() }, None, None).await;
+        Store::items(database, &ItemSelection { search, field, value, ..ItemSelection::default() }, None, None).await;
     page.unwrap().rows.into_iter().map(|row| row.stored.item.id).collect()
 }
 

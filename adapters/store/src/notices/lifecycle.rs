@@ -5,7 +5,6 @@ use symphony_model::{
     notice::{Ending, NoticeKey, NoticeStep, Phase, Presence, Subject},
     records::Token,
 };
-use symphony_prices::watchlist::Outage;
 use symphony_protocols::sql::DatabaseError;
 
 use crate::mails::outbox::{self, Receivers};
@@ -112,21 +111,6 @@ pub(crate) async fn withdraw_key(write: &mut Write, key: &NoticeKey) -> Result<(
     delete_unsent(write, &key.subject, |other| other == key).await.map(drop)
 }
 
-/// Deletes the unsent first notices about an outage of `shop`, and notes in the outage who has not had one.
-pub(crate) async fn withdraw_outage(write: &mut Write, outage: &mut Outage, shop: &str) -> Result<(), DatabaseError> {
-    let id = outage.id();
-    let subject = id.subject(shop);
-    // The check of any shop may have caused the notice about the connection.
-    let is_of_all_shops = outage.is_of_all_shops();
-    let is_own = |key: &NoticeKey| id.has_key(key) && (is_of_all_shops || key.subject == subject);
-
-    let withdrawn = delete_unsent(write, &subject, is_own).await?;
-    for watcher in withdrawn.iter().filter_map(|key| key.receiver.watcher()) {
-        outage.withdraw(watcher);
-    }
-    Ok(())
-}
-
 async fn insert(
     write: &mut Write,
     subject: &Subject,
@@ -144,7 +128,7 @@ async fn insert(
 }
 
 /// Deletes the unsent first notices that have the key prefix of `subject` and are outdated. Returns their keys.
-async fn delete_unsent(
+pub(crate) async fn delete_unsent(
     write: &mut Write,
     subject: &Subject,
     is_outdated: impl Fn(&NoticeKey) -> bool,

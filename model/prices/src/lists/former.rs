@@ -6,8 +6,8 @@
 //! and its difference from the item is a correction (`Cause::Reader`). If the former list cannot tell, the cause is
 //! `Cause::Unknown`.
 
-use super::reading::Cause;
-use crate::{
+use symphony_model::{
+    change::reading::Cause,
     item::{Fingerprint, Item},
     stock::Stock,
     text::fnv,
@@ -22,7 +22,7 @@ pub enum FormerList {
     Read(FormerRows),
     /// Its file is deleted, or this version cannot read it.
     Unknown,
-    /// Like `Unknown`, and the feed may have leftovers: see `LastList::may_have_leftovers` in `symphony-prices`.
+    /// Like `Unknown`, and the feed [may have leftovers](super::LastList::may_have_leftovers).
     UnknownWithLeftovers,
 }
 

@@ -3,7 +3,7 @@
 //! - `role`: starts and stops all tasks.
 //! - `consumer`: moves items from the queue to the leader. `dead_letters` keeps the messages that cannot be stored, and
 //!   `audit` finds those that the queue has lost.
-//! - `files`: fetches files from the FTP server. `links`: fetches price lists from URLs.
+//! - `ftp_poll`: fetches files from the FTP server. `links`: fetches price lists from URLs.
 //! - `destinations`: where notices go. `mails`, `mail_server`, `webhooks`: send the rows of the outbox.
 //! - `relay`: passes the scrapers' requests for work on to the leader.
 //! - `api`: the HTTP routes. `compat` has their responses for earlier releases.
@@ -24,7 +24,7 @@ mod consumer;
 mod dead_letters;
 mod destinations;
 mod faults;
-mod files;
+mod ftp_poll;
 mod health;
 mod known_leader;
 mod leader_search;
@@ -61,7 +61,7 @@ use tokio_util::sync::CancellationToken;
 
 pub use self::{
     api::previews::{Fetchers, Preview},
-    files::upload::media_type,
+    ftp_poll::upload::media_type,
     links::Download,
     role::ManagerRole,
 };

@@ -15,7 +15,7 @@ use symphony_store::Store;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::files::{
+use super::ftp_poll::{
     TransferError,
     upload::{UploadOutcome, upload, with_sha256},
 };

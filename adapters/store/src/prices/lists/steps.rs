@@ -10,7 +10,7 @@
 use symphony_model::{
     alert::{Notice, Rules},
     change::{
-        ChangeKind, FormerList, MessageKind,
+        ChangeKind, MessageKind,
         reading::{Cause, ItemReading, LIST_READER},
     },
     feed::ListState,
@@ -20,7 +20,7 @@ use symphony_model::{
     records::Token,
     update::Arrival,
 };
-use symphony_prices::lists::{LastList, ListFields, PriceList};
+use symphony_prices::lists::{FormerList, LastList, ListFields, PriceList};
 use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;

@@ -15,7 +15,7 @@ use crate::notices::{lifecycle, receivers};
 use crate::preferences;
 use crate::prices::watchlist::list::{self, ProductSet};
 use crate::prices::watchlist::run::{ProductRun, Products};
-use crate::prices::watchlist::unsent::{CONNECTION, SHOP_PREFIX};
+use crate::prices::watchlist::unsent::{self, CONNECTION, SHOP_PREFIX};
 use crate::write::Write;
 
 const WATCHES: &str = "
@@ -125,7 +125,7 @@ impl ProductRun<'_> {
 
         let mut outages = stored.clone();
         for outage in outages.passed(product, &check) {
-            lifecycle::withdraw_outage(write, outage, shop).await?;
+            unsent::withdraw_outage(write, outage, shop).await?;
         }
         let reports = outages.apply(product, &check, disconnected.is_some());
         if outages.at_shop != stored.at_shop {

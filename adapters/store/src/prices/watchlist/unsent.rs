@@ -127,7 +127,7 @@ async fn withdraw_disconnection(write: &mut Write, waiting: &[NoticeKey]) -> Res
         return Ok(());
     }
 
-    lifecycle::withdraw_outage(write, &mut outage, "").await?;
+    withdraw_outage(write, &mut outage, "").await?;
     preferences::set(write, CONNECTION, &Some(outage)).await
 }
 
@@ -143,7 +143,22 @@ async fn withdraw_removed(write: &mut Write, shop: &str, sites: &Sites) -> Resul
         return Ok(());
     };
     for outage in &mut outages {
-        lifecycle::withdraw_outage(write, outage, shop).await?;
+        withdraw_outage(write, outage, shop).await?;
     }
     preferences::set(write, &preference, &outages).await
+}
+
+/// Deletes the unsent first notices about an outage of `shop`, and notes in the outage who has not had one.
+pub(super) async fn withdraw_outage(write: &mut Write, outage: &mut Outage, shop: &str) -> Result<(), DatabaseError> {
+    let id = outage.id();
+    let subject = id.subject(shop);
+    // The check of any shop may have caused the notice about the connection.
+    let is_of_all_shops = outage.is_of_all_shops();
+    let is_own = |key: &NoticeKey| id.has_key(key) && (is_of_all_shops || key.subject == subject);
+
+    let withdrawn = lifecycle::delete_unsent(write, &subject, is_own).await?;
+    for watcher in withdrawn.iter().filter_map(|key| key.receiver.watcher()) {
+        outage.withdraw(watcher);
+    }
+    Ok(())
 }

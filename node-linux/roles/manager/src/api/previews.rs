@@ -44,7 +44,7 @@ use tokio::{sync::Semaphore, time::timeout};
 use super::{scraper_previews::ScraperPreviews, unavailable::unavailable};
 use crate::{
     destinations::Destinations,
-    files::upload::{UploadOutcome, upload, with_sha256},
+    ftp_poll::upload::{UploadOutcome, upload, with_sha256},
     known_leader::KnownLeader,
     links::Download,
 };

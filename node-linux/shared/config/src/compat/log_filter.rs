@@ -109,6 +109,7 @@ const MOVES: &[(&str, &str)] = &[
     ("symphony_manager::consumer::round", "symphony_manager::consumer::attempt"),
     // Names of release 0.2.6.
     ("symphony_pipeline", "symphony_routes"),
+    ("symphony_manager::files", "symphony_manager::ftp_poll"),
     ("symphony_web::leader::price_lists", "symphony_web::prices::leader::price_lists"),
 ];
 
@@ -189,6 +190,7 @@ mod tests {
             ),
             ("symphony_web::leader", "symphony_web::prices::leader::price_lists::import", "symphony_web::node"),
             ("symphony_pipeline", "symphony_routes::export::body", "symphony_raft"),
+            ("symphony::manager::files", "symphony_manager::ftp_poll::fetch", "symphony_manager::faults"),
             ("symphony_pipeline::database", "symphony_routes::database", "symphony_routes::problem"),
             ("symphony::web::failure", "symphony_routes::problem", "symphony_routes::database"),
             ("symphony::scraper", "symphony_scraper::fetch::client", "symphony_shop"),

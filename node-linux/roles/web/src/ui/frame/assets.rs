@@ -10,9 +10,9 @@ use crate::WebState;
 const STYLE: &str = concat!(
     include_str!("../../../assets/style.css"),
     include_str!("../../../assets/console.css"),
-    include_str!("../../../assets/offers.css"),
+    include_str!("../../../assets/prices/offers.css"),
     include_str!("../../../assets/forms.css"),
-    include_str!("../../../assets/watchlist.css")
+    include_str!("../../../assets/prices/watchlist.css")
 );
 
 pub(crate) static STYLE_URL: LazyLock<String> = LazyLock::new(|| versioned("/app/style.css", STYLE));

@@ -5,12 +5,8 @@
 //! from this list.
 
 use symphony_feed::CheckedList;
-use symphony_model::{
-    change::{FormerList, reading::Cause},
-    feed::ListState,
-    records::Token,
-};
-use symphony_prices::lists::{FeedMemory, ItemComparison, LastList, ListEffect, PriceList};
+use symphony_model::{change::reading::Cause, feed::ListState, records::Token};
+use symphony_prices::lists::{FeedMemory, FormerList, ItemComparison, LastList, ListEffect, PriceList};
 use symphony_store::{DatabaseError, Store};
 
 use super::{missing::Missing, steps::BATCH_ITEMS};

@@ -11,12 +11,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use symphony_feed::{CheckedList, StoredItems};
 use symphony_model::{
-    change::FormerList,
     feed::{ListState, link},
     records::Token,
 };
 use symphony_prices::lists::{
-    EarlierLists, FeedMemory, LastList, ListFields, ListJudgement, ListReport, PriceList, judge,
+    EarlierLists, FeedMemory, FormerList, LastList, ListFields, ListJudgement, ListReport, PriceList, judge,
 };
 use symphony_protocols::task;
 use symphony_store::{DatabaseError, ListStep, NextList, Store};
