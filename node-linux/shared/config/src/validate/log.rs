@@ -15,14 +15,17 @@ const OWN_CRATES: &[&str] = &[
     "_config",
     "_core",
     "_extract",
+    "_faults",
     "_feed",
     "_manager",
     "_model",
     "_notify",
     "_pipeline",
+    "_prices",
     "_program",
     "_protocols",
     "_raft",
+    "_routes",
     "_scraper",
     "_service",
     "_shop",
@@ -78,4 +81,22 @@ fn is_unknown_word(directive: &str) -> bool {
     let is_own = name.strip_prefix("symphony").is_some_and(|rest| OWN_CRATES.contains(&rest));
     let is_module = is_path && (is_own || LIBRARIES.iter().copied().any(is_named));
     is_bare && !is_module && directive.parse::<LevelFilter>().is_err()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_filter_may_name_each_crate_of_the_program() {
+        let workspace: toml::Table = include_str!("../../../../../Cargo.toml").parse().unwrap();
+        let is_of_program = |path: &toml::Value| !path.as_str().unwrap().starts_with("tests");
+        let dependencies = workspace["workspace"]["dependencies"].as_table().unwrap();
+        let crates = dependencies.iter().filter(|(_, dependency)| dependency.get("path").is_some_and(is_of_program));
+        let modules: Vec<_> = crates.map(|(name, _)| name.replace('-', "_") + "::module").collect();
+        assert!(!modules.is_empty());
+
+        let refused: Vec<_> = modules.iter().filter(|module| is_unknown_word(module)).collect();
+        assert!(refused.is_empty(), "OWN_CRATES lacks {refused:?}");
+    }
 }
