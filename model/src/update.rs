@@ -12,7 +12,10 @@
 //! |---|---|---|---|
 //! | `store` | `node-linux/roles/web/src/api/items.rs` | `prices::api::moved_products` | keep the id of a scraped product whose URL has changed |
 //! | `apply` | `adapters/store/src/items/messages.rs` | `prices::products::matching` | read the offers of other shops for the same product |
+//! | `begin_update` | `adapters/store/src/items/update.rs` | `prices::watches` | read the watches of the batch's items, which become rules |
+//! | `state` | `adapters/store/src/items/row.rs` | `price_notes` | read what the stored state remembers of its price |
 //! | `apply` | `model/src/change/state.rs` | `price_notes` | remember the old price, and a price that has vanished |
+//! | `judge`, `without_recognised` | `model/src/change/reading.rs` | `stock` | tell a new reading of price or stock from a change |
 //! | `between` | `model/src/change.rs` | `prices` | put price and stock into the change |
 //! | `receive` | `model/src/update.rs` | `list_rows`, `price_notes` | read the numbers in a list's cells, and forget a misread price |
 //! | `record` | `model/src/update.rs` | `change::offers`, `offer_alerts`, `price_rules` | find undercuts, and raise one alert for all variants of a product |
@@ -20,11 +23,12 @@
 //! | `save` | `adapters/store/src/items/update.rs` | `prices::offers` | drop events that the chosen variant or earlier prices rule out |
 //! | `new_state` | `adapters/store/src/items/row.rs` | `gtin`, `change::product`, `stock` | fill the columns for product numbers, price and stock |
 //! | `most_detailed_first` | `adapters/store/src/alerts/raised.rs` | `offer_news` | choose the alert that is stored if several rules report one price |
-//! | `release` | `adapters/store/src/deferred.rs` | `prices::watchlist::rounds`, `prices::watchlist::same_product` | end the wait for a shop's round |
-//! | `share` | `model/src/alert/told.rs` | `offer_news` | leave out a price that the person knows already |
-//! | `bundle_alerts` | `node-linux/roles/web/src/leader/outbox.rs` | `prices::leader::products` | add the names of shops, and verdicts |
-//! | `draft_changes` | `node-linux/shared/notify/src/notices.rs` | `ranking`, `verdict` | list deals first, and name one in the subject. `ranking` orders records too, by the kind of their change |
-//! | `description` | `node-linux/shared/notify/src/line.rs` | `offers`, `doubts` | word price, stock and doubts. `doubts` also marks any item that an upgrade reads differently |
+//! | `deferred`, `release` | `adapters/store/src/deferred.rs` | `prices::watchlist::rounds`, `prices::watchlist::same_product` | find and end the wait for a shop's round |
+//! | `release_waiting` | `node-linux/roles/web/src/leader/outbox/release.rs` | `Products` of the store | name the tracked products whose rounds may have ended |
+//! | `new`, `add_page`, `share` | `model/src/alert/told.rs` | `offer_news` | leave out a price that the person knows already |
+//! | `bundle_alerts`, `close_summaries` | `node-linux/roles/web/src/leader/outbox.rs` | `prices::leader::products` | add the names of shops, and verdicts |
+//! | `draft_changes`, `entry` | `node-linux/shared/notify/src/notices.rs` | `ranking`, `verdict` | list deals first, and name one in the subject. `ranking` orders records too, by the kind of their change |
+//! | `description`, `is_mentioned` | `node-linux/shared/notify/src/line.rs` | `offers`, `doubts` | word price, stock and doubts. `doubts` also marks any item that an upgrade reads differently |
 //!
 //! Outside that way, prices are not kept apart. `Item` has methods for its price, `Rule` has fields for limits of prices, and the table
 //! `items` has columns for them. The lists of items, their pages and their exports use `price` and `stock` directly. The scraper reads
