@@ -249,15 +249,17 @@ fn every_file_that_is_named_exists() {
     }
 }
 
-/// The documentation of these modules has tables whose rows begin with a function and its file.
+/// The documentation of these modules has tables whose rows begin with some functions and their file.
 fn every_function_of_a_walk_exists() {
     let modules = ["model/src/alert.rs", "model/src/update.rs", "model/prices/src/watchlist.rs"];
     let steps: Vec<_> = modules.into_iter().flat_map(|module| Page::read(module).walk_steps()).collect();
     assert!(steps.len() > 15, "{steps:?}");
-    for (function, file) in steps {
+    for (functions, file) in steps {
         let text = read(&file);
-        let is_there = ["(", "<"].iter().any(|after| text.contains(&format!("fn {function}{after}")));
-        assert!(is_there, "{file} has no function {function}");
+        for function in functions.split("`, `") {
+            let is_there = ["(", "<"].iter().any(|after| text.contains(&format!("fn {function}{after}")));
+            assert!(is_there, "{file} has no function {function}");
+        }
     }
 }
 
