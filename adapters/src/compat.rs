@@ -1,6 +1,0 @@
-//! What exists only for earlier releases.
-
-pub(crate) mod hidden;
-#[cfg(feature = "sql")]
-mod mails;
-pub(crate) mod names;
