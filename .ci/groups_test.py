@@ -34,7 +34,7 @@ class Groups(unittest.TestCase):
 
     def test_a_stylesheet_needs_a_browser_and_the_queue_needs_compose(self) -> None:
         self.assertEqual(self.words(".ci/groups --paths node-linux/roles/web/assets/console.css"), ["web"])
-        self.words(".ci/run $(.ci/groups --paths adapters/protocols/src/broker/amqp.rs)")
+        self.words(".ci/run $(.ci/groups --paths adapters/src/broker/amqp.rs)")
         self.assertLessEqual({"chaos", "compose"}, set(self.words("cat ran")))
 
     def test_migrations_formats_and_facades_also_need_the_latest_release(self) -> None:

@@ -35,10 +35,10 @@ use tokio::{
 };
 
 pub use crate::lease::Lease;
-pub use crate::state_file::{PEERS_MAX, VALUE_MAX};
+pub use crate::store::{PEERS_MAX, VALUE_MAX};
 use crate::{
     lease::BootTime,
-    state_file::{State, Store},
+    store::{State, Store},
     task,
     udp::{self, AddressBook, Names},
 };

@@ -19,7 +19,6 @@ pub mod address_lifetime;
 pub mod backoff;
 #[cfg(any(feature = "amqp", feature = "sql"))]
 pub mod broker;
-mod compat;
 pub mod descriptors;
 pub mod direction;
 #[cfg(feature = "udp")]
@@ -38,7 +37,7 @@ pub mod http;
 #[cfg(all(feature = "netlink", not(target_os = "macos")))]
 pub mod interface;
 #[cfg(feature = "udp")]
-pub mod key_file;
+pub mod keys;
 pub mod lease;
 #[cfg(feature = "http")]
 mod metric_help;
@@ -50,7 +49,7 @@ pub mod smtp;
 #[cfg(feature = "sql")]
 pub mod sql;
 #[cfg(feature = "udp")]
-pub mod state_file;
+pub mod store;
 pub mod task;
 #[cfg(feature = "tls")]
 pub mod tls;

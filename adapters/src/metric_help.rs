@@ -22,7 +22,6 @@ pub(crate) fn describe() {
     describe_gauge!("symphony_leader", "1 if the node leads, else 0.");
     describe_gauge!("symphony_term", "The latest term that the node knows.");
     describe_gauge!("symphony_state_unsaved", "1 if the node cannot save its persistent state, else 0.");
-    describe_gauge!("symphony_record_unsaved", "Deprecated name of symphony_state_unsaved.");
     describe_gauge!("symphony_alarm", "1 while the election has an alarm of this kind, else 0.");
     describe_gauge!("symphony_member_silent", "1 while the node misses a member, else 0.");
     describe_gauge!("symphony_redundancy_lost", "1 while a known fault could stop the next failover, else 0.");

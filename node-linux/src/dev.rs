@@ -16,16 +16,16 @@ mod stalls;
 use std::{fs::File, sync::Arc, time::Instant};
 
 use futures_util::TryFutureExt as _;
-use symphony_client::WebClient;
-use symphony_cluster::election;
-use symphony_config::Config;
-use symphony_manager::mailer;
-use symphony_protocols::{
+use symphony_adapters::{
     broker::{Broker as _, embedded::EmbeddedBroker},
     ftp_server::FtpServer,
     http::{self, Health},
     secret::create_private_files,
 };
+use symphony_client::WebClient;
+use symphony_cluster::election;
+use symphony_config::Config;
+use symphony_manager::mailer;
 use symphony_routes::PipelineError;
 use symphony_scraper as scraper;
 use symphony_scraper::{LatestFindings, Progress, ScrapeError, role::FtpUpload};

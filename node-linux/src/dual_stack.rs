@@ -1,7 +1,7 @@
 //! Lets a node listen on IPv6 too, unless its addresses are set.
 
+use symphony_adapters::dual_stack::widen;
 use symphony_config::Loaded;
-use symphony_protocols::dual_stack::widen;
 
 /// Replaces `0.0.0.0` by `[::]` in the defaults of the addresses at which members reach each other.
 pub(crate) fn widen_defaults(loaded: &mut Loaded) {

@@ -9,15 +9,15 @@ mod leader_client;
 use std::sync::Arc;
 
 use futures_util::TryFutureExt as _;
-use symphony_client::WebClient;
-use symphony_config::Config;
-use symphony_manager::{Fetchers, ManagerRole};
-use symphony_protocols::{
+use symphony_adapters::{
     broker::Broker,
     http::{Health, Listener},
     smtp::Mailer,
     tls::Tls,
 };
+use symphony_client::WebClient;
+use symphony_config::Config;
+use symphony_manager::{Fetchers, ManagerRole};
 use symphony_routes::{ManagerError, PipelineError};
 use symphony_scraper::{Connections, LatestFindings, Leader, Progress, ScrapeError, Upload};
 use symphony_service::ServiceError;

@@ -7,7 +7,7 @@
 //! - `launcher`, `data_folder`, `loopback`: the tasks, the files and the inner sockets of those two.
 //! - `logging`, `output`: the log of roles, through a bounded queue; the output of commands.
 //!
-//! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
+//! Only the executable is an interface. The library exists for the tests, and its names may change in any release.
 
 mod cli;
 mod commands;
@@ -41,15 +41,17 @@ use crate::{
 const RUNTIME_END_MAX: Duration = Duration::from_secs(5);
 
 /// Runs the program: reads the command line and the configuration, and runs the command or role.
-/// `--version` prints `version`.
+///
+/// The exit code is 0 after success, 1 after a failure, 2 for an invalid command line and 78 for an invalid
+/// configuration. A second signal ends the process at once, with 128 and the number of the signal.
 #[must_use]
-pub fn main(version: &'static str) -> ExitCode {
+pub fn main() -> ExitCode {
     // `symphony exec` starts this program again as the guard of its job. Such a process has a command line of its own.
     if let Some(code) = symphony_cluster::exec::guard::main() {
         return code;
     }
-    symphony_protocols::tls::install_provider();
-    let definition = || cli::groups::with_grouped_help(Cli::command().version(version));
+    symphony_adapters::tls::install_provider();
+    let definition = || cli::groups::with_grouped_help(Cli::command().version(env!("SYMPHONY_VERSION")));
     let parse = |matches| Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut definition()));
     let cli = match definition().try_get_matches().and_then(parse) {
         Ok(cli) => cli,
@@ -122,9 +124,9 @@ fn run_role(command: &RoleCommand, mut loaded: Loaded) -> ExitCode {
     for warning in warnings {
         tracing::warn!("{warning}");
     }
-    symphony_protocols::descriptors::raise_limit();
+    symphony_adapters::descriptors::raise_limit();
     // Metrics that are recorded earlier are lost.
-    symphony_protocols::http::metrics::install();
+    symphony_adapters::http::metrics::install();
     symphony_cluster::metric_help::describe();
     symphony_web::metric_help::describe();
     symphony_manager::metric_help::describe();

@@ -8,9 +8,9 @@ use std::{
     panic,
 };
 
+use symphony_adapters::direction::escape_marks;
 use symphony_config::{Log, LogFormat};
 use symphony_model::secret::Redacted;
-use symphony_protocols::direction::escape_marks;
 use thiserror::Error;
 use tracing_subscriber::{
     Layer as _,

@@ -2,7 +2,7 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
-use symphony_protocols::dual_stack::bind_tcp;
+use symphony_adapters::dual_stack::bind_tcp;
 use symphony_service::ServiceError;
 use tokio::net::TcpListener;
 

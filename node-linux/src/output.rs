@@ -6,8 +6,8 @@ use std::{
     process::ExitCode,
 };
 
+use symphony_adapters::direction::escape_marks;
 use symphony_config::ConfigError;
-use symphony_protocols::direction::escape_marks;
 
 /// Exit code for an invalid configuration (`EX_CONFIG` of sysexits.h).
 pub(crate) const EXIT_CONFIG: u8 = 78;

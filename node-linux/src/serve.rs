@@ -9,15 +9,15 @@ mod single_node;
 use std::{fmt::Write as _, path::Path, sync::Arc, time::Duration};
 
 use futures_util::TryFutureExt as _;
-use symphony_cluster::keys::Hangups;
-use symphony_config::Config;
-use symphony_manager::mailer;
-use symphony_protocols::{
+use symphony_adapters::{
     broker,
     http::{self, Health, Listener},
     secret::create_private_files,
     task,
 };
+use symphony_cluster::keys::Hangups;
+use symphony_config::Config;
+use symphony_manager::mailer;
 use symphony_routes::{access, open_database};
 use symphony_scraper as scraper;
 use symphony_scraper::{Upload, role::FtpUpload};

@@ -12,8 +12,8 @@ type Metrics = BTreeSet<(String, String)>;
 #[test]
 fn every_metric_in_the_source_has_a_help_line() {
     let source = source();
-    let mut described = in_macros(&source, " describe_");
-    described.extend(after(&source, "# TYPE ").filter(|(name, _)| source.contains(&format!("# HELP {name} "))));
+    let mut described = in_macros(source, " describe_");
+    described.extend(after(source, "# TYPE ").filter(|(name, _)| source.contains(&format!("# HELP {name} "))));
     assert_same(&recorded(&source), &described);
 }
 
@@ -32,10 +32,8 @@ fn assert_same(recorded: &Metrics, listed: &Metrics) {
 
 /// Returns the metrics that the source gives to a recorder, or writes by itself.
 fn recorded(source: &str) -> Metrics {
-    // The name of this metric is a constant.
-    let source = source.replace("(RECORD_UNSAVED", "(\"symphony_record_unsaved\"");
-    let in_macros = [" ", "(", "::"].into_iter().flat_map(|before| in_macros(&source, before));
-    in_macros.chain(after(&source, "# TYPE ")).collect()
+    let in_macros = [" ", "(", "::"].into_iter().flat_map(|before| in_macros(source, before));
+    in_macros.chain(after(source, "# TYPE ")).collect()
 }
 
 /// Returns the metrics in the macros `counter!`, `gauge!` and `histogram!` that directly follow `before`.

@@ -11,7 +11,7 @@ const EXCEPTIONS: [(&str, &str); 8] = [
     ("tests/sim/src/plant/build.rs", "rustfmt"),
     // These name no other program.
     ("node-linux/roles/cluster/src/exec/guard.rs", "/proc/self/exe"),
-    ("node-linux/program/src/cli/groups.rs", "group"),
+    ("node-linux/src/cli/groups.rs", "group"),
     // The README names Rust.
     ("tests/harness/board.rs", "rustc"),
     // Only root needs this, to start PostgreSQL.

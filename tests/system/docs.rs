@@ -100,7 +100,7 @@ const RUNNERS: &[(&str, &str, Runner)] = &[
     ("docs/api.md", "", Tutorial),
     ("docs/exec.md", "Run a hook", Here(&[], reader::runs_a_hook)),
     // The test `exec` runs this example of `--help`.
-    ("docs/exec.md", "", Scripts(&["node-linux/program/src/cli/exec.rs"])),
+    ("docs/exec.md", "", Scripts(&["node-linux/src/cli/exec.rs"])),
     ("docs/data.md", "Backup", Here(reader::BACKUP_PROGRAMS, reader::saves_and_restores)),
     ("docs/data.md", "Dead letters", Here(&[], reader::looks_at_dead_letters)),
     ("docs/members.md", "Status and history", Here(&[], reader::operates)),

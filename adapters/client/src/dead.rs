@@ -1,8 +1,8 @@
 //! Requests about the dead letters, mails and files of a manager.
 
 use serde::de::DeserializeOwned;
+use symphony_adapters::http::server::BODY_SIZE_MAX;
 use symphony_model::api::{Changed, DeadKind, DeadLetterInfo, DeadList};
-use symphony_protocols::http::server::BODY_SIZE_MAX;
 
 use super::{ClientError, DEAD_LETTERS_TIMEOUT, WebClient, check, join, query, read, read_up_to, send};
 

@@ -1,6 +1,5 @@
 //! The client of Symphony's HTTP API, for web nodes and managers.
 
-pub mod compat;
 mod dead;
 mod definitions;
 mod download;
@@ -17,6 +16,14 @@ use reqwest::{
     multipart::{Form, Part},
     redirect,
 };
+use symphony_adapters::{
+    http::{
+        Bearer, ClientError,
+        client::{build, check, default_tls, read, read_up_to, send, unavailable},
+        health::Report,
+    },
+    tls::Tls,
+};
 use symphony_model::{
     api::{
         FORMAT, FORMAT_HEADER, FileResponse, IDEMPOTENCY_KEY_HEADER, ItemResult, ItemsRequest, ItemsResponse,
@@ -25,14 +32,6 @@ use symphony_model::{
     },
     pipeline::PipelineReport,
     run::{RunBatch, RunMessage, RunResponse},
-};
-use symphony_protocols::{
-    http::{
-        Bearer, ClientError,
-        client::{build, check, default_tls, read, read_up_to, send, unavailable},
-        health::Report,
-    },
-    tls::Tls,
 };
 use url::form_urlencoded;
 
@@ -272,8 +271,8 @@ mod tests {
         response::{IntoResponse, Redirect},
         routing::{get, post, put},
     };
+    use symphony_adapters::http::{Problem, server};
     use symphony_model::records::Outcome;
-    use symphony_protocols::http::{Problem, server};
     use tokio::net::TcpListener;
     use tokio_util::sync::{CancellationToken, DropGuard};
 

@@ -2,11 +2,11 @@
 
 use bytes::Bytes;
 use reqwest::header::CONTENT_TYPE;
-use symphony_model::api::TERM_HEADER;
-use symphony_protocols::http::{
+use symphony_adapters::http::{
     ClientError,
     client::{check, send, unavailable},
 };
+use symphony_model::api::TERM_HEADER;
 
 use crate::{ITEMS_TIMEOUT, WebClient, join};
 

@@ -11,7 +11,7 @@ use tokio::task::{JoinError, JoinHandle, spawn_blocking};
 
 use crate::{
     backoff::Backoff,
-    state_file::{State, Store, StoreError},
+    store::{State, Store, StoreError},
 };
 
 /// Backoff after a failed write.

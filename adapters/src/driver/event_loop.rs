@@ -30,7 +30,7 @@ use super::{
 use crate::{
     dual_stack,
     lease::{BootTime, Lease},
-    state_file::{State, Store},
+    store::{State, Store},
 };
 
 /// How many datagrams are read before anything else gets its turn.

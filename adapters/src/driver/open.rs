@@ -14,8 +14,8 @@ use tokio::sync::watch;
 use super::{Addresses, Driver, DriverError, PEERS_MAX, WorkReport};
 use crate::{
     dual_stack,
-    key_file::{KeyFile, KeyFileError},
-    state_file::{Store, StoreError},
+    keys::{KeyFile, KeyFileError},
+    store::{Store, StoreError},
     udp::{self, Names},
 };
 

@@ -13,7 +13,7 @@ use tokio::sync::oneshot;
 
 use super::{Commander, DriverError, EndCode, Request, Tenure, TenureReport};
 use crate::{
-    state_file::{self, State, Store},
+    store::{self, State, Store},
     task,
 };
 
@@ -126,5 +126,5 @@ fn save_pause(path: &Path, is_paused: bool) -> io::Result<()> {
     } else if path.try_exists()? {
         fs::remove_file(path)?;
     }
-    File::open(state_file::folder(path))?.sync_all()
+    File::open(store::folder(path))?.sync_all()
 }

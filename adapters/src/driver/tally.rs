@@ -6,7 +6,6 @@ use metrics::{SharedString, counter, gauge};
 use symphony_raft::{Alarm, DatagramError, Duration, Instant, NodeId};
 
 use super::Status;
-use crate::compat::RECORD_UNSAVED;
 
 /// The interval between two log lines about datagrams that are refused for the same reason. Anybody can send such
 /// datagrams.
@@ -61,7 +60,6 @@ impl Tally {
         let set = |gauge: metrics::Gauge, holds: bool| gauge.set(f64::from(u8::from(holds)));
         set(gauge!("symphony_leader", "node" => self.node.clone()), status.is_leader());
         set(gauge!("symphony_state_unsaved", "node" => self.node.clone()), status.store_error.is_some());
-        set(gauge!(RECORD_UNSAVED, "node" => self.node.clone()), status.store_error.is_some());
         // Exact below 2^53, where a recovery keeps the terms.
         gauge!("symphony_term", "node" => self.node.clone()).set(status.term as f64);
         for kind in ALARM_KINDS {

@@ -11,7 +11,7 @@ use std::{
 use zeroize::Zeroizing;
 
 use super::{KeyEntry, KeyFile, KeyFileError, Stage};
-use crate::state_file::folder;
+use crate::store::folder;
 
 const HEAD: &str = "# Keys of the cluster. Whoever has them can speak for every member.\n";
 

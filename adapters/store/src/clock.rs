@@ -8,11 +8,11 @@
 
 use std::time::Duration;
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     clock::{ClockLog, ClockStep},
     records::Token,
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;
 use crate::files::digest;

@@ -2,8 +2,8 @@
 
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::api::DeadLetterInfo;
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::session::Parameters;
 use crate::query::sweep::{Sweep, sweep};

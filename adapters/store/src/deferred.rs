@@ -11,8 +11,8 @@
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::records::Token;
-use symphony_protocols::sql::DatabaseError;
 
 use crate::prices::watchlist::run::Products;
 use crate::prices::watchlist::same_product::{self, Questions};

@@ -4,7 +4,7 @@
 //! text, so a statement must spell such a phrase exactly as it is listed here. What cannot be translated that way is a
 //! field of `Dialect`.
 
-use symphony_protocols::sql::Connector;
+use symphony_adapters::sql::Connector;
 
 /// The statements and expressions of one database.
 pub(crate) struct Dialect {

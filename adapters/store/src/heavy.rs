@@ -9,7 +9,7 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
-use symphony_protocols::free_pages;
+use symphony_adapters::free_pages;
 use tokio::sync::{Mutex, MutexGuard, Notify};
 
 static LOCK: Mutex<()> = Mutex::const_new(());

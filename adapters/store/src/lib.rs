@@ -227,7 +227,7 @@ mod transfer {
     pub(crate) mod copy;
 }
 
-pub use symphony_protocols::sql::{DatabaseError, Lock};
+pub use symphony_adapters::sql::{DatabaseError, Lock};
 
 pub use self::{
     alerts::bundle::Bundle,

@@ -1,8 +1,8 @@
 //! Stores the values of the Settings page, and other small values that have a name.
 
 use serde::{Serialize, de::DeserializeOwned};
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::records::Token;
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::{row, session::Session, value};
 use crate::store::Store;

@@ -10,8 +10,8 @@
 
 use std::time::Duration;
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::records::{Deleted, Expired, Retention, Token};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::mails::outbox::is_asked_for;
 use crate::prices::lists::queue::FetchedFile;

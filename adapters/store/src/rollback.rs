@@ -5,7 +5,7 @@
 //! through a restart.
 
 use serde::{Deserialize, Serialize};
-use symphony_protocols::sql::DatabaseError;
+use symphony_adapters::sql::DatabaseError;
 
 use crate::changes::history;
 use crate::confirmed::ChangeMark;

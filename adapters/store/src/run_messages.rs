@@ -2,6 +2,7 @@
 //!
 //! Several messages share a transaction, and most of its statements.
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::{Notice, Rules},
     definition::Names,
@@ -10,7 +11,6 @@ use symphony_model::{
     run::RunMessage,
     schedule::SiteSchedule,
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;
 use crate::definitions::names;

@@ -3,8 +3,8 @@
 use std::collections::HashSet;
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::records::{Counts, Rates};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::value;
 use crate::store::Store;

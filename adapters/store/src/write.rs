@@ -6,8 +6,8 @@
 
 use futures_util::future::BoxFuture;
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::records::{Leader, Token};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::confirmed::{AddedChanges, ConfirmedChanges};
 use crate::query::session::{Parameters, Session};

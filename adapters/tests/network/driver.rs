@@ -248,9 +248,7 @@ async fn what_a_node_is_can_be_measured() {
         let is_leader = if id == leader { 1.0 } else { 0.0 };
         assert_eq!(measured("symphony_leader", &label), is_leader, "{id}");
         assert_eq!(measured("symphony_term", &label), term as f64, "{id}");
-        for name in ["symphony_state_unsaved", "symphony_record_unsaved"] {
-            assert_eq!(measured(name, &label), 0.0, "{name} of {id}");
-        }
+        assert_eq!(measured("symphony_state_unsaved", &label), 0.0, "{id}");
     }
     cluster.stop(leader).await;
     assert_eq!(measured("symphony_leader", &format!("{{node=\"{leader}\"}}")), 0.0, "a stopped node");

@@ -7,7 +7,7 @@ use std::{
 
 use futures_util::future::BoxFuture;
 use serde_json::{Value, json};
-use symphony_protocols::{
+use symphony_adapters::{
     oauth::{ClientCredentials, TokenClient},
     smtp::{MailError, MailSettings, Mailer, OauthFault, OutgoingMail, TokenSource},
     tls::Tls,

@@ -12,8 +12,8 @@ use axum::{
     routing::get,
 };
 use serde::Deserialize;
+use symphony_adapters::http::{self, Health, Listener, operations};
 use symphony_config as config;
-use symphony_protocols::http::{self, Health, Listener, operations};
 use time::OffsetDateTime;
 use tokio_util::sync::CancellationToken;
 

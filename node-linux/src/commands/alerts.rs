@@ -9,6 +9,7 @@ use std::{
 
 use clap::{Args, Subcommand};
 use serde::{Deserialize as _, Serialize};
+use symphony_adapters::http::ClientError;
 use symphony_client::WebClient;
 use symphony_config::{AlertSettings, Config, Sources};
 use symphony_model::{
@@ -18,7 +19,6 @@ use symphony_model::{
     secret::PLACEHOLDER,
 };
 use symphony_notify::{Line, MailAccount, Notices, dry_run, encoded, many, sample};
-use symphony_protocols::http::ClientError;
 
 use super::{
     definitions,

@@ -10,10 +10,10 @@ use std::{
 };
 
 use clap::{Args, Subcommand};
+use symphony_adapters::http::ClientError;
 use symphony_client::WebClient;
 use symphony_config::{Config, Sources};
 use symphony_model::api::{MemberInfo, Members};
-use symphony_protocols::http::ClientError;
 use thiserror::Error;
 use tokio::time::Instant;
 

@@ -11,8 +11,8 @@ use std::{
 };
 
 use clap::Subcommand;
+use symphony_adapters::{secret::create_private_files, tls::TlsError};
 use symphony_config::{Config, RouteMode, Setting, Sources};
-use symphony_protocols::{secret::create_private_files, tls::TlsError};
 use symphony_routes::access;
 use symphony_store::{DatabaseError, Store};
 use thiserror::Error;

@@ -8,10 +8,10 @@ use std::{
 };
 
 use clap::{Args, ValueEnum, builder::PossibleValuesParser};
+use symphony_adapters::http::ClientError;
 use symphony_client::WebClient;
 use symphony_config::Sources;
 use symphony_model::{change::ChangeKind, listing::ItemSort};
-use symphony_protocols::http::ClientError;
 use symphony_routes::export::ExportFormat;
 use thiserror::Error;
 use url::form_urlencoded::Serializer;

@@ -15,12 +15,12 @@ use std::{
 use clap::{Args, ValueEnum as _};
 use reqwest::header::AUTHORIZATION;
 use rustls::ClientConfig;
-use symphony_client::WebClient;
-use symphony_config::{Config, Loaded, Role, Sources};
-use symphony_protocols::{
+use symphony_adapters::{
     http::{Bearer, ClientError},
     tls::{self, Tls, TlsError},
 };
+use symphony_client::WebClient;
+use symphony_config::{Config, Loaded, Role, Sources};
 use thiserror::Error;
 use tokio::{
     runtime,

@@ -3,11 +3,11 @@
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand, ValueEnum};
+use symphony_adapters::http::ClientError;
 use symphony_client::WebClient;
 use symphony_config as config;
 use symphony_config::Sources;
 use symphony_model::api::{MemberInfo, Members};
-use symphony_protocols::http::ClientError;
 
 use super::{
     node_target::{NodeTarget, at_leader, latest},

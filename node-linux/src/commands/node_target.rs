@@ -5,11 +5,11 @@ use std::{collections::BTreeSet, iter, process::ExitCode, time::Duration};
 use clap::Args;
 use futures_util::{StreamExt as _, future::LocalBoxFuture, stream::FuturesUnordered};
 use serde::de::IgnoredAny;
+use symphony_adapters::{http::ClientError, store::Store};
 use symphony_client::WebClient;
 use symphony_cluster::election::{directory::AddressBook, leader_search::LeaderSearch};
 use symphony_config::{Config, Sources};
 use symphony_model::api::Members;
-use symphony_protocols::{http::ClientError, state_file::Store};
 use tokio::time::{Instant, sleep};
 
 use super::{

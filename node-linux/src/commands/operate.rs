@@ -3,13 +3,13 @@
 use std::{fmt::Write as _, path::PathBuf, process::ExitCode};
 
 use clap::Subcommand;
+use symphony_adapters::http::ClientError;
 use symphony_client::WebClient;
 use symphony_cluster::{
     job::{JobEvent, ProgramState},
     operate::{ACTION_TIMEOUT, History, LeaderChange, Pause, RESUME, Switchover, format_span},
 };
 use symphony_config::Sources;
-use symphony_protocols::http::ClientError;
 
 use super::{
     manager::format_time,

@@ -7,10 +7,10 @@ use std::{
 };
 
 use clap::Args;
+use symphony_adapters::store::{Store, StoreError};
 use symphony_cluster::election::directory::{Directory, ValueError};
 use symphony_config as config;
 use symphony_config::Sources;
-use symphony_protocols::state_file::{Store, StoreError};
 use symphony_raft::Term;
 use thiserror::Error;
 

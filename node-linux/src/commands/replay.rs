@@ -15,8 +15,8 @@ use base64::{Engine as _, prelude::BASE64_STANDARD};
 use clap::Args;
 use serde::Serialize;
 use serde_json::Value;
+use symphony_adapters::driver::{PEERS_MAX, VALUE_MAX};
 use symphony_cluster::operate::{NodeRecording, VERSION};
-use symphony_protocols::driver::{PEERS_MAX, VALUE_MAX};
 use symphony_raft::{
     Instant,
     record::{self, Replay, ReplayError},

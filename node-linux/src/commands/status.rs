@@ -7,6 +7,7 @@ use std::{fmt::Write as _, process::ExitCode, time::Duration};
 
 use serde::{Deserialize, Serialize, de::IgnoredAny};
 use serde_json::json;
+use symphony_adapters::{http::ClientError, unix_time::now_ms};
 use symphony_client::WebClient;
 use symphony_cluster::{
     job::{CheckState, ProgramState},
@@ -14,7 +15,6 @@ use symphony_cluster::{
 };
 use symphony_config::{Config, Sources};
 use symphony_model::pipeline::{PipelineReport, StageName, StageState};
-use symphony_protocols::{http::ClientError, unix_time::now_ms};
 
 use self::causes::Causes;
 use super::{

@@ -3,10 +3,10 @@
 use std::{fmt::Write as _, process::ExitCode};
 
 use clap::Args;
+use symphony_adapters::http::ClientError;
 use symphony_client::WebClient;
 use symphony_config::Sources;
 use symphony_model::api::{TraceResponse, TraceStepKind};
-use symphony_protocols::http::ClientError;
 
 use super::manager::{self, ManagerTarget, format_time};
 use super::server_url::{ServerUrl, scheme_and_port};
@@ -83,8 +83,8 @@ fn name(step: TraceStepKind) -> &'static str {
 
 #[cfg(test)]
 mod tests {
+    use symphony_adapters::http::Problem;
     use symphony_model::api::TraceStep;
-    use symphony_protocols::http::Problem;
 
     use super::*;
 

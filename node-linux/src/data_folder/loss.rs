@@ -2,7 +2,7 @@
 
 use std::{fs, io, path::Path};
 
-use symphony_protocols::state_file::{self, StoreError};
+use symphony_adapters::store::{self, StoreError};
 
 use super::{DATABASE_FILE, FolderError, SERVE_STATE_FILE, USED_FILE, unusable, write};
 
@@ -40,7 +40,7 @@ pub(crate) fn is_empty(file: &Path) -> bool {
 
 /// Returns whether a node could not start with this state file.
 pub(crate) fn is_damaged_state(file: &Path) -> bool {
-    matches!(state_file::read(file), Err(StoreError::Lost(_)))
+    matches!(store::read(file), Err(StoreError::Lost(_)))
 }
 
 /// Renames the state files of all nodes of a locked folder, so that they found their cluster again.

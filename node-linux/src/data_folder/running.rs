@@ -2,8 +2,8 @@
 
 use std::{fs, net::TcpStream, path::Path, time::Duration};
 
+use symphony_adapters::http::Bearer;
 use symphony_config::Config;
-use symphony_protocols::http::Bearer;
 use url::Url;
 
 use super::{DEFAULT, MANAGER_FILE, PUBLIC_URL_FILE, TOKEN_FILE, URLS_FILE};

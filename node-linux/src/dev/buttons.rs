@@ -13,7 +13,7 @@ use axum::{
     response::{IntoResponse as _, Redirect, Response},
 };
 use serde::Deserialize;
-use symphony_protocols::http::{Bearer, Problem};
+use symphony_adapters::http::{Bearer, Problem};
 
 use super::{control, nodes::Nodes};
 

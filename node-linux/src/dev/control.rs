@@ -9,7 +9,7 @@ use axum::{
     routing::{get, post},
 };
 use serde::Serialize;
-use symphony_protocols::http::{Bearer, Problem, require_token_to_change};
+use symphony_adapters::http::{Bearer, Problem, require_token_to_change};
 
 use super::nodes::{NodeError, Nodes};
 

@@ -2,9 +2,9 @@
 
 use std::{collections::BTreeMap, mem, net::SocketAddr, sync::Arc};
 
+use symphony_adapters::{broker::Broker, driver::Status, http::Listener, task, tls::Tls};
 use symphony_cluster::keys::Hangups;
 use symphony_config::Config;
-use symphony_protocols::{broker::Broker, driver::Status, http::Listener, task, tls::Tls};
 use symphony_service::{ServiceError, listen};
 use symphony_web::{DevControl, ListsRead, Setup, WebError, WebNode};
 use thiserror::Error;

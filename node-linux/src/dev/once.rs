@@ -3,9 +3,9 @@
 use std::time::{Duration, Instant};
 
 use serde::Serialize;
+use symphony_adapters::{driver::Status, unix_time::now_ms};
 use symphony_model::records::Counts;
 use symphony_notify::many;
-use symphony_protocols::{driver::Status, unix_time::now_ms};
 use symphony_scraper::Severity;
 use symphony_service::memory;
 

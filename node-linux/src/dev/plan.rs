@@ -8,10 +8,10 @@ use std::{
     time::Duration,
 };
 
+use symphony_adapters::ftp_server::FtpServer;
 use symphony_cluster::{election::ElectionError, keys};
 use symphony_config as config;
 use symphony_config::{Config, Member, MemberKind, Secret};
-use symphony_protocols::ftp_server::FtpServer;
 use symphony_routes::{PipelineError, access::random_secret};
 use symphony_service::{ServiceError, listen};
 use tokio::net::{TcpListener, TcpSocket};

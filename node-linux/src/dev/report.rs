@@ -7,9 +7,9 @@ use std::{
     time::{Duration, Instant},
 };
 
+use symphony_adapters::{broker::Broker as _, unix_time::now_ms};
 use symphony_model::records::Counts;
 use symphony_notify::many;
-use symphony_protocols::{broker::Broker as _, unix_time::now_ms};
 use symphony_scraper::Severity;
 use symphony_service::ServiceError;
 use time::{OffsetDateTime, macros::format_description};

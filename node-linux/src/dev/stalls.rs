@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use symphony_protocols::http::health::{DependencyReport, DependencyStatus, Report};
+use symphony_adapters::http::health::{DependencyReport, DependencyStatus, Report};
 use symphony_scraper::{Progress, SiteProgress};
 
 /// Time without a response that counts as a stall. A change of leaders takes less.
@@ -66,7 +66,7 @@ impl Stalls {
 
 #[cfg(test)]
 mod tests {
-    use symphony_protocols::http::Health;
+    use symphony_adapters::http::Health;
 
     use super::*;
 

@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
+use symphony_adapters::broker::BrokerError;
 use symphony_cluster::election::ElectionError;
-use symphony_protocols::broker::BrokerError;
 use symphony_routes::PipelineError;
 use symphony_scraper::ScrapeError;
 use symphony_service::ServiceError;

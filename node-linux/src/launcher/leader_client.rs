@@ -3,8 +3,8 @@
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
+use symphony_adapters::broker::request::{Ask, AskError};
 use symphony_client::WebClient;
-use symphony_protocols::broker::request::{Ask, AskError};
 
 /// The web node that leads at this moment.
 pub(crate) struct CurrentLeader {

@@ -1,8 +1,8 @@
 //! Role `ftp`: the FTP server between scraper and manager.
 
+use symphony_adapters::{ftp_server::FtpServer, http::Health};
 use symphony_config as config;
 use symphony_config::Config;
-use symphony_protocols::{ftp_server::FtpServer, http::Health};
 use symphony_routes::PipelineError;
 use symphony_service::listen;
 use tokio_util::sync::CancellationToken;

@@ -23,7 +23,7 @@ const EVERY: Duration = Duration::from_secs(3600);
 const HEARTBEAT: Duration = Duration::from_millis(500);
 
 /// Warnings, except those about an election that this node cannot lose.
-const LOG_FILTER: &str = "warn,symphony_protocols::driver::tally=error";
+const LOG_FILTER: &str = "warn,symphony_adapters::driver::tally=error";
 
 /// Replaces the defaults of a cluster.
 pub(crate) fn fill_defaults(loaded: &mut Loaded, folder: &Path) {

@@ -2,9 +2,9 @@
 
 use async_trait::async_trait;
 use sha2::{Digest as _, Sha256};
+use symphony_adapters::{driver::Status, http::ClientError, unix_time::now_ms};
 use symphony_client::WebClient;
 use symphony_manager::media_type;
-use symphony_protocols::{driver::Status, http::ClientError, unix_time::now_ms};
 use symphony_scraper::{Upload, UploadError};
 use tokio::sync::watch;
 

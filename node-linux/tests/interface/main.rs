@@ -1,8 +1,6 @@
 //! The command line, signals, log and released names of the package `symphony`.
 
 mod cli;
-mod deprecated_names;
 mod logging;
 mod packet;
 mod signals;
-mod wording;

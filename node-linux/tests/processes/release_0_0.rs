@@ -150,7 +150,7 @@ async fn old_names_of_modules_select_their_log_lines_and_new_names_win() {
     let filter = "off,*=info,symphony::scraper=info,symphony::web=info,symphony::roles::web=off,\
                   symphony_adapters::ftp_server::events";
     let log = log_of_a_pass(&format!("--set log.filter={filter}")).await;
-    let modules = ["symphony_scraper", "symphony_protocols::ftp_server::session"];
+    let modules = ["symphony_scraper", "symphony_adapters::ftp_server::session"];
     let count = |module| log.iter().filter(|line| line["target"].as_str().unwrap().starts_with(module)).count();
     assert!(!modules.map(count).contains(&0), "{log:?}");
     assert_eq!(modules.map(count).iter().sum::<usize>(), log.len(), "{log:?}");

@@ -1,6 +1,6 @@
 //! Waits and free ports for the tests of all packages.
 
-// On Windows, the only error must be that of symphony-protocols, which says what to do.
+// On Windows, the only error must be that of symphony-adapters, which says what to do.
 #![cfg(unix)]
 #![allow(clippy::expect_used, reason = "a failed step fails the test")]
 

@@ -7,6 +7,7 @@ use libtest_mimic::Trial;
 use serde_json::Value;
 use sqlx::{Connection as _, PgConnection};
 use symphony::shop;
+use symphony_adapters::http::health::{Readiness, Report};
 use symphony_adapters::{
     broker::{Broker, Message},
     item::Item,
@@ -16,7 +17,6 @@ use symphony_model::{
     pipeline::{PipelineReport, StageName},
     run::RunMessage,
 };
-use symphony_protocols::http::health::{Readiness, Report};
 use symphony_test_support::{free_port, until};
 use symphony_tests::{
     cluster::{Cluster, programs, until_ready},

@@ -6,7 +6,7 @@ use libtest_mimic::Trial;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use symphony::shop;
-use symphony_protocols::smtp::OauthFault;
+use symphony_adapters::smtp::OauthFault;
 use symphony_test_support::until;
 use symphony_tests::{
     cluster::{self, Cluster, TOKEN},

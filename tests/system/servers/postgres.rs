@@ -8,7 +8,7 @@ use std::{
 use libtest_mimic::Trial;
 use sqlx::{Connection, PgConnection};
 use symphony_adapters::database::{Database, DatabaseError, ItemQuery, MailText, Outcome, Token};
-use symphony_protocols::sql;
+use symphony_adapters::sql;
 use symphony_test_support::until;
 use symphony_tests::{
     database::{assert_fenced, incoming, leader, open_as_leader, run},

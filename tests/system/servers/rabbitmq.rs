@@ -241,7 +241,7 @@ async fn binding_returns(url: String) {
     let exchange = "amq.fanout";
     let (connection, channel) = channel(&url).await;
     let tls = symphony_adapters::tls::Tls::new(None).unwrap();
-    let broker = symphony_protocols::broker::open_with_exchange(&url, queue, Some(exchange), &tls).await.unwrap();
+    let broker = symphony_adapters::broker::open_with_exchange(&url, queue, Some(exchange), &tls).await.unwrap();
     let is_routed = async || {
         // This declares a missing queue.
         broker.depth().await.ok()?;
@@ -260,7 +260,7 @@ async fn missing_exchange(url: String) {
     let exchange = "created-late";
     let (_connection, channel) = channel(&url).await;
     let tls = symphony_adapters::tls::Tls::new(None).unwrap();
-    let broker = symphony_protocols::broker::open_with_exchange(&url, "unbound", Some(exchange), &tls).await.unwrap();
+    let broker = symphony_adapters::broker::open_with_exchange(&url, "unbound", Some(exchange), &tls).await.unwrap();
     until("a healthy broker", async || broker.health().ok()).await;
 
     let found = watch::Sender::default();

@@ -11,13 +11,13 @@
 use std::collections::{BTreeSet, HashMap};
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::{Alert, Envelope, Recipients},
     change::{Change, ChangeKind, ChangeSummary},
     item::weight::Weight,
     records::{MailText, Token},
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::alerts::told;
 use crate::changes::history::{self, EXAMPLES_MAX};

@@ -6,11 +6,11 @@
 use std::collections::{BTreeSet, HashMap, hash_map::Entry};
 
 use sha2::{Digest as _, Sha256};
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::{Event, Recipients, UsualChannel, told},
     update::Raised,
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::mails::channels;
 use crate::query::row;

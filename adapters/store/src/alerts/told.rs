@@ -8,6 +8,7 @@
 use std::collections::HashMap;
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::{
         Alert, Recipients,
@@ -15,7 +16,6 @@ use symphony_model::{
     },
     change::{Change, ChangeSummary},
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::alerts::raised::short_hash;
 use crate::changes::history;

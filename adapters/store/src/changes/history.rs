@@ -9,11 +9,11 @@
 //! Symphony's own restore sets `home` to -1 in both.
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     change::{Change, ChangeKind, ChangeQuery, ChangedValues},
     item::weight::Weight,
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::packed;
 use crate::confirmed::{AddedChanges, ChangeMark};

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 use serde_json::Value;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     change::{Change, ChangeKind, ChangedValues, FieldChange, NumberChange, Offer},
     item::{Doubt, Money},
     stock::Stock,
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::value::{self, batch_row};
 use crate::write::Write;

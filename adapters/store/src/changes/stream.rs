@@ -1,12 +1,12 @@
 //! The stream of changes for programs, their lists for people, and their retention.
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     change::{Change, ChangeFeed, ChangeQuery},
     item::weight::Weight,
     records::{Page, Token},
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history::{self, Bounds, First};
 use crate::query::cursor;

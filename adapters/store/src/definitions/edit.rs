@@ -5,11 +5,11 @@
 //! that repeating it writes nothing. A source is *silent* if it has not been heard for a while. If a decision drops what a
 //! source has declared, that source is *overruled*: its hash is cleared, so its next declaration is applied again.
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     definition::{Catalog, Kind, Refusal, Source, State, name_key},
     records::Token,
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;
 use crate::definitions::rows::{self, Row};

@@ -5,8 +5,8 @@
 //! not changed, the copy has rows that the database has lost, and the node reads everything again.
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::definition::Definition;
-use symphony_protocols::sql::DatabaseError;
 
 use crate::definitions::rows::{self, Row};
 use crate::store::Store;

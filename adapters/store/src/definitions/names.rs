@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::definition::{Definition, Kind, Names, name_key};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::definitions::rows::{self, Row};
 use crate::query::value;

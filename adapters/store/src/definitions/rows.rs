@@ -3,8 +3,8 @@
 use std::collections::{BTreeSet, HashSet};
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::definition::Definition;
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::session::Session;
 use crate::query::value::{self, batch_row};

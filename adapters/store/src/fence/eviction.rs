@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use symphony_protocols::sql::DatabaseError;
+use symphony_adapters::sql::DatabaseError;
 
 use crate::query::session::Session;
 use crate::store::Store;

@@ -1,8 +1,8 @@
 //! The holder of the fence, as a node sees it that may have to succeed it.
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::records::{Leader, Token};
-use symphony_protocols::sql::DatabaseError;
 use symphony_raft::Term;
 
 use crate::fence::promotion::Owner;

@@ -7,11 +7,11 @@
 //! gets another origin, and jumps to a much higher term. It must be able to take over the database of its former self.
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::Envelope,
     records::{Leader, MailText, Token},
 };
-use symphony_protocols::sql::DatabaseError;
 use symphony_raft::Term;
 
 use crate::fence::eviction::Waiter;

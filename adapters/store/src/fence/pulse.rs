@@ -1,6 +1,6 @@
 //! The pulse: a random value that tells this database from every other, and from its older copies.
 
-use symphony_protocols::sql::DatabaseError;
+use symphony_adapters::sql::DatabaseError;
 
 use crate::store::Store;
 

@@ -1,12 +1,12 @@
 //! Stored files. Each content is stored once, under its SHA-256. The ledger lists every path and version that had it.
 
 use sha2::{Digest, Sha256};
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::Envelope,
     notice::FileMail,
     records::{FileState, MailText, NewFile, Outcome, StoredFile, Token},
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::files::digest;
 use crate::files::ledger;

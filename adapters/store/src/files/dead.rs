@@ -1,11 +1,11 @@
 //! Files that can never be stored.
 
 use sha2::{Digest, Sha256};
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::Envelope,
     records::{DeadFile, FileState, MailText, Token},
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::mails::outbox;
 use crate::query::value;

@@ -1,11 +1,11 @@
 //! Keeps the new files that wait for their shared mail.
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::Envelope,
     notice::{FileDigest, FileMail, NewFiles},
     records::{MailText, Token},
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::mails::outbox;
 use crate::preferences;

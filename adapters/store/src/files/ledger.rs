@@ -4,8 +4,8 @@
 //! it much later. Otherwise a server that shows an empty folder for a while would cause all files to be fetched again.
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::records::{FileState, LedgerEntry, NewFile, Token};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::value;
 use crate::store::Store;

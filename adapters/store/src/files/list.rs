@@ -6,8 +6,8 @@
 use std::cmp::Reverse;
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::records::{Page, StoredFile};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::cursor::{self, Cursor};
 use crate::query::value::Values;

@@ -5,12 +5,12 @@
 use std::{borrow::Cow, collections::BTreeMap};
 
 use sha2::{Digest, Sha256};
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     change::reading::ItemReading,
     item::{Item, Money, weight::Weight},
     records::Incoming,
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::items::misread;
 use crate::query::{row, value};

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{change::MessageKind, item::Money, records::Outcome};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::items::batch::Message;
 use crate::query::value::{self, batch_row};

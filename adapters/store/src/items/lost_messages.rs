@@ -1,8 +1,8 @@
 //! Finds the messages of a scraper that have not arrived.
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::api::published::PublishedMessage;
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::value;
 use crate::store::Store;

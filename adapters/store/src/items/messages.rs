@@ -8,6 +8,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::Rules,
     api::receipt::{LIKE_SECONDS, Receipt, is_in_seconds},
@@ -17,7 +18,6 @@ use symphony_model::{
     records::{Incoming, Outcome, Token},
     update::{Arrival, Update},
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::definitions::names;
 use crate::items::batch::{Message, MessageBatch};

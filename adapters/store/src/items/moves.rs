@@ -3,8 +3,8 @@
 //! Either the item has moved to the message's site, or two sources use the same ids.
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{records::Token, update::ItemMove};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::store::Store;
 use crate::write::Write;

@@ -1,7 +1,7 @@
 //! Reads a few columns of all present items of a site.
 
 use serde::de::DeserializeOwned;
-use symphony_protocols::sql::DatabaseError;
+use symphony_adapters::sql::DatabaseError;
 
 use crate::query::value::Values;
 use crate::store::Store;

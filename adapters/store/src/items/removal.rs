@@ -1,7 +1,7 @@
 //! Removes an item at the request of its publisher.
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{alert::Rules, records::Token, update::Removal};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::items::update;
 use crate::query::value;

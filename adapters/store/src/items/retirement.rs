@@ -3,12 +3,12 @@
 //! A definition is *busy* while such work is left. After a rename, its items and then its changes get the new name. After
 //! a removal, its items are *retired*: marked as gone, without alerts.
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::Rules,
     definition::{Definition, Names, name_key},
     records::Token,
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;
 use crate::definitions::{names, rows};

@@ -16,6 +16,7 @@ use std::{
 
 use serde::Deserialize;
 use serde_json::Value;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     change::{Dirty, ItemState, LastKnown, Notes, PriceNotes, product},
     gtin,
@@ -23,7 +24,6 @@ use symphony_model::{
     stock::Stock,
     text,
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::session::FirstRows;
 use crate::query::value::{self, Values, batch_row};

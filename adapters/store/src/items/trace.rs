@@ -3,8 +3,8 @@
 use std::collections::HashMap;
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::records::{Trace, TracedMessage};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::store::Store;
 

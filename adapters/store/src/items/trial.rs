@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::Rules,
     item::{Item, weight::Weight},
     records::{Incoming, Token},
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::items::batch::MessageBatch;
 use crate::items::messages::write_messages;

@@ -4,8 +4,8 @@ use std::collections::VecDeque;
 
 use futures_util::future::join;
 use serde::Deserialize;
+use symphony_adapters::{sql::DatabaseError, task};
 use symphony_model::{alert::Rules, change::ItemState, item::weight::Weight, records::Token, update::Update};
-use symphony_protocols::{sql::DatabaseError, task};
 use tokio::sync::oneshot;
 
 use crate::alerts::raised;

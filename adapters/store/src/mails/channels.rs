@@ -3,8 +3,8 @@
 //! Each edit raises their *revision*. By that, a manager tells the owner's edit from a database that has gone back.
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{alert::UsualChannel, records::Token};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::preferences;
 use crate::query::{row, session::Session, value};

@@ -11,11 +11,11 @@
 use std::time::Duration;
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::{Envelope, HttpTarget},
     records::{ClaimedDigest, ClaimedMail, MailOutcome, NewMail, Token},
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::value::{self, Values};
 use crate::store::Store;

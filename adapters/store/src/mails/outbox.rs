@@ -4,12 +4,12 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::{Envelope, Notice, Recipients, UsualChannel},
     notice::Receiver,
     records::{NewMail, Outcome, Token},
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::mails::channels;
 use crate::query::value;

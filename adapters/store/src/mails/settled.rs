@@ -1,8 +1,8 @@
 //! The mails that were sent or given up.
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::records::{DeadMail, Token};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::store::Store;
 

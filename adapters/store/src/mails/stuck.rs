@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde::Deserialize;
-use symphony_protocols::sql::DatabaseError;
+use symphony_adapters::sql::DatabaseError;
 
 use crate::mails::outbox::is_asked_for;
 use crate::store::Store;

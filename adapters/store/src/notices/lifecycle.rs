@@ -1,11 +1,11 @@
 //! Adds the notices about a problem to the outbox, and withdraws those that are outdated before they could leave.
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::{Notice, Recipients},
     notice::{Ending, NoticeKey, NoticeStep, Phase, Presence, Subject},
     records::Token,
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::mails::outbox::{self, Receivers};
 use crate::notices::receivers;

@@ -1,11 +1,11 @@
 //! Remembers the muted limits, and adds the notice about new ones.
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::{LimitSources, MutedLimit, MutedLimits, MutedSearch, Notice},
     notice::Subject,
     records::Token,
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::notices::lifecycle;
 use crate::notices::receivers;

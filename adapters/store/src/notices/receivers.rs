@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::{Recipients, UsualChannel},
     notice::{Audience, NoticeKind, Receiver},
     text::fnv,
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::mails::channels;
 use crate::mails::outbox::{self, Receivers};

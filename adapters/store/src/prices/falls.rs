@@ -1,7 +1,7 @@
 //! The largest recent falls of prices.
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::listing::ListedItem;
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::value::Values;
 use crate::search::list::values_of;

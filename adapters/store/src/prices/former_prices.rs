@@ -1,8 +1,8 @@
 //! Finds the items for which a release up to 0.2.3 may have stored another price: the first amount in the alphabet.
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::records::Token;
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::value;
 use crate::store::Store;

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::{new_low, told},
     change::Change,
     update::Raised,
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::alerts::raised::short_hash;
 use crate::changes::history;

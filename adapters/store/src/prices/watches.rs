@@ -1,7 +1,7 @@
 //! Alerts that users have set on the page of an item.
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{alert::Watch, records::Token};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::prices::offers;
 use crate::query::value;

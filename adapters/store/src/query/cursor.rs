@@ -1,7 +1,7 @@
 //! Pages of a list. A cursor names the last row of a page, so rows that are stored meanwhile do not shift the next one.
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::records::Page;
-use symphony_protocols::sql::DatabaseError;
 
 const LIMIT_DEFAULT: u32 = 50;
 const LIMIT_MAX: u32 = 200;

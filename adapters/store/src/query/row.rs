@@ -9,8 +9,8 @@ use sqlx::{
     Column as _, Row as _, ValueRef as _,
     any::{AnyRow, AnyTypeInfoKind},
 };
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::item::weight::Weight;
-use symphony_protocols::sql::DatabaseError;
 
 /// Reads all columns by their names.
 pub(crate) fn named<T: DeserializeOwned>(row: &AnyRow) -> Result<T, DatabaseError> {

@@ -5,8 +5,8 @@ use std::collections::HashMap;
 use futures_util::future::BoxFuture;
 use serde::{Deserialize, de::DeserializeOwned};
 use sqlx::{AssertSqlSafe, any::AnyRow};
+use symphony_adapters::sql::{self, Answer, DatabaseError};
 use symphony_model::item::weight::Weight;
-use symphony_protocols::sql::{self, Answer, DatabaseError};
 
 use crate::dialect::Dialect;
 use crate::heavy;

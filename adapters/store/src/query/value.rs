@@ -8,8 +8,8 @@ use serde_json::{
     ser::{CompactFormatter, Formatter},
 };
 use sqlx::{Any, Arguments as _, Encode, Type, any::AnyArguments};
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::item::Item;
-use symphony_protocols::sql::DatabaseError;
 
 /// Longest key, in bytes. An index entry of PostgreSQL has at most about 2,700 bytes and holds up to two keys.
 const KEY_LEN_MAX: usize = 512;

@@ -1,6 +1,6 @@
 //! Tries a database as a role would, and leaves nothing behind.
 
-use symphony_protocols::{
+use symphony_adapters::{
     finding::Finding,
     sql::{
         Connection, Connector, Obstacle, Servers, SqliteFile,

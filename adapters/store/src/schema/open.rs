@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use symphony_protocols::{
+use symphony_adapters::{
     sql::{Connection, Connector, Database, DatabaseError, Obstacle},
     tls::Tls,
 };

@@ -4,7 +4,7 @@ use sqlx::{
     AssertSqlSafe,
     migrate::{AppliedMigration, MigrateError, Migration},
 };
-use symphony_protocols::sql::{Connection, Connector, Obstacle};
+use symphony_adapters::sql::{Connection, Connector, Obstacle};
 
 use crate::dialect::Dialect;
 use crate::schema::migrations::{self, ADDITIONS_TABLE, BASE_LAST, BASE_TABLE};

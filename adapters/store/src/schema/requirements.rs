@@ -1,7 +1,7 @@
 //! Checks that a PostgreSQL database has the needed encoding, rights, and the extension `pg_trgm`.
 
 use sqlx::migrate::MigrateError;
-use symphony_protocols::sql::{Connection, Obstacle, sqlstate};
+use symphony_adapters::sql::{Connection, Obstacle, sqlstate};
 
 use crate::schema::migrations;
 

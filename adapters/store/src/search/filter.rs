@@ -1,11 +1,11 @@
 //! The conditions of a search, and which of them the index covers.
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     item::Item,
     listing::ItemSelection,
     text::{AMOUNTS_MARK, fold},
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::value;
 

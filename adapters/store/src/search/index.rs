@@ -41,8 +41,8 @@
 //! )
 //! ```
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::text::is_amount;
-use symphony_protocols::sql::DatabaseError;
 
 use crate::dialect::{Dialect, TextIndex};
 use crate::query::session::Session;
@@ -207,7 +207,7 @@ fn numbers(values: &mut Values, filter: &Filter) -> Result<String, DatabaseError
 
 #[cfg(test)]
 mod tests {
-    use symphony_protocols::sql::Connector;
+    use symphony_adapters::sql::Connector;
 
     use super::*;
 

@@ -2,13 +2,13 @@
 
 use std::collections::HashMap;
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     gtin,
     item::{Item, weight::Weight},
     listing::{ItemSelection, ListedItem},
     records::Page,
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::cursor;
 use crate::query::value::Values;

@@ -11,11 +11,11 @@
 //! window of its next 2,500 items. The page ends at the latest where the first of these windows ends, because that range
 //! may have unread matches after it.
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     item::weight::Weight,
     listing::{ItemSelection, ListedItem},
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::session::{FirstRows, Session};
 use crate::query::value::Values;

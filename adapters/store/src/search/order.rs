@@ -3,8 +3,8 @@
 use std::cmp::Ordering;
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::listing::ItemSort;
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::cursor::Cursor;
 use crate::query::value::{self, Values};

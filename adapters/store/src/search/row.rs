@@ -1,13 +1,13 @@
 //! The columns that lists read of an item.
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     item::{Item, Money, kind::ItemKind, weight::Weight},
     listing::ListedItem,
     records::StoredItem,
     stock::Stock,
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::session::Session;
 use crate::query::value::Values;

@@ -6,11 +6,11 @@
 
 use std::collections::{HashMap, VecDeque};
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     item::weight::Weight,
     listing::{ItemSelection, ListedItem},
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::session::FirstRows;
 use crate::query::value::{self, Values};

@@ -3,12 +3,12 @@
 use std::collections::HashMap;
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     health::{Condition, HealthFacts},
     run::RunResult,
 };
 use symphony_prices::watchlist::ProductSummary;
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::session::Session;
 use crate::query::value::{self, Values};

@@ -1,11 +1,11 @@
 //! Lists sites, feeds and rules in pages, with their latest runs.
 
+use symphony_adapters::{sql::DatabaseError, unix_time::now_ms};
 use symphony_model::{
     definition::{Definition, DefinitionQuery, DefinitionView, Kind},
     health::Condition,
     records::{Page, Token},
 };
-use symphony_protocols::{sql::DatabaseError, unix_time::now_ms};
 
 use crate::changes::history;
 use crate::definitions::rows::Row;

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     listing::SiteState,
     run::{RunResult, SiteRuns},
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::prices::lists::findings;
 use crate::store::Store;

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     health::SourceHealth,
     run::{RunResult, SiteRuns},
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::session::Session;
 use crate::query::value::{self, batch_row};

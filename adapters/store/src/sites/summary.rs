@@ -6,6 +6,7 @@
 //! new version of the code that reads the source.
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::Envelope,
     change::{ChangeKind, ChangeSummary},
@@ -13,7 +14,6 @@ use symphony_model::{
     records::{MailText, Token},
     run::{RunResult, SiteRuns},
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history::{self, EXAMPLES_MAX};
 use crate::mails::outbox;

@@ -2,7 +2,7 @@
 
 use std::{fs, io, path::Path};
 
-use symphony_protocols::{
+use symphony_adapters::{
     sql::{Connection, Connector, Database, DatabaseError, SqliteFile},
     task,
     tls::Tls,

@@ -9,7 +9,7 @@ use sqlx::{
     AssertSqlSafe, Row as _, SqlSafeStr as _,
     any::{AnyArguments, AnyRow},
 };
-use symphony_protocols::{
+use symphony_adapters::{
     sql::{Connection, Database, DatabaseError},
     tls::Tls,
 };

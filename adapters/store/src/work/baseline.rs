@@ -1,13 +1,13 @@
 //! Reads the baseline of a scraper's run: the stored items of its site, and the notes of the last scraper.
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     item::{Item, weight::Weight},
     records::Token,
     run::SiteRuns,
     work::{BaselineCursor, BaselinePage, SiteRef},
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::value::{self, Values};
 use crate::sites::runs;

@@ -6,8 +6,8 @@
 use std::collections::HashMap;
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::work::{BaselinePage, Routine, SiteRef};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::value;
 use crate::sites::runs;

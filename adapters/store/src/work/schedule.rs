@@ -2,8 +2,8 @@
 
 use std::collections::HashMap;
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{records::Token, schedule::SiteSchedule};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::value::{self, batch_row};
 use crate::store::Store;

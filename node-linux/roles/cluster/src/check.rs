@@ -2,10 +2,10 @@
 
 use std::{process::Stdio, time::Duration};
 
+use symphony_adapters::{driver::Status, http::ClientError};
 use symphony_client::WebClient;
 use symphony_config as config;
 use symphony_config::CheckScope;
-use symphony_protocols::{driver::Status, http::ClientError};
 use tokio::{
     io::AsyncReadExt as _,
     process::{ChildStderr, Command},

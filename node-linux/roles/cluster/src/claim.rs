@@ -2,7 +2,7 @@
 
 use std::{sync::Weak, time::Duration};
 
-use symphony_protocols::{
+use symphony_adapters::{
     driver::{Commander, Holders, LeaseHold, Status},
     lease::BootTime,
 };

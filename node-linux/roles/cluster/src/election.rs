@@ -13,17 +13,17 @@ pub(crate) mod split_brain;
 mod state;
 pub mod waiting;
 
-use symphony_client::WebClient;
-use symphony_config as config;
-pub use symphony_protocols::driver::cluster_id;
-use symphony_protocols::{
+pub use symphony_adapters::driver::cluster_id;
+use symphony_adapters::{
     driver::{Driver, DriverError, Status},
     http::Health,
-    state_file::{PEERS_MAX, State, Store, StoreError},
+    store::{PEERS_MAX, State, Store, StoreError},
     task,
     tls::Tls,
     udp::Names,
 };
+use symphony_client::WebClient;
+use symphony_config as config;
 use symphony_raft::{
     Alarm, ClusterId, Config, ConfigError, DocumentVersion, Instant, Key, KeyRing, Member, MemberKind, Node, NodeId,
     Timing,

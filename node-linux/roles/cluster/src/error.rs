@@ -1,6 +1,6 @@
 //! Errors of a node.
 
-use symphony_protocols::{driver::DriverError, http::ClientError};
+use symphony_adapters::{driver::DriverError, http::ClientError};
 use symphony_service::ServiceError;
 use thiserror::Error;
 

@@ -16,8 +16,8 @@ mod wake_timer;
 
 use std::time::Duration;
 
+use symphony_adapters::{backoff::Backoff, driver::Status};
 use symphony_config as config;
-use symphony_protocols::{backoff::Backoff, driver::Status};
 use tokio::{
     sync::watch,
     time::{Instant, timeout},
@@ -71,8 +71,8 @@ impl Program {
         monitor: &JobMonitor,
         shutdown: &CancellationToken,
     ) {
-        let running = metrics::gauge!("symphony_program_running");
-        let failures = metrics::counter!("symphony_program_failures_total");
+        let running = metrics::gauge!("symphony_running");
+        let failures = metrics::counter!("symphony_failures_total");
         // The program is stopped when half of the lease is left, and a renewal must fit into the other half.
         let length_min = 2 * leases.renewal();
         let mut claimant = Claimant::new(leases, length_min);

@@ -34,13 +34,13 @@ use std::{
     time::Duration,
 };
 
-use symphony_client::WebClient;
-use symphony_protocols::{
+use symphony_adapters::{
     driver::{Commander, Driver, Holders, Lease, LeaseHold, Status},
     http::Health,
     interface::{Address, Removals},
     lease::BootTime,
 };
+use symphony_client::WebClient;
 use symphony_raft::MemberKind;
 use tokio::{
     sync::watch,

@@ -5,8 +5,8 @@
 
 use std::{os::fd::RawFd, path::PathBuf, process::Stdio, time::Duration};
 
+use symphony_adapters::{driver::Status, lease::BootTime};
 use symphony_config as config;
-use symphony_protocols::{driver::Status, lease::BootTime};
 use symphony_raft::NodeId;
 use tokio::{process::Command, sync::watch, time::timeout};
 

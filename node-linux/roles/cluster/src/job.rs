@@ -10,8 +10,8 @@ mod state;
 
 use std::{ffi::OsString, net::IpAddr, sync::Arc, time::Duration};
 
+use symphony_adapters::driver::{Commander, EndCode, Status};
 use symphony_config as config;
-use symphony_protocols::driver::{Commander, EndCode, Status};
 use symphony_raft::Command;
 use tokio::{
     sync::watch,

@@ -3,4 +3,4 @@
 mod hangup;
 
 pub use hangup::{Hangups, LiveKeys, reload_until};
-pub use symphony_protocols::key_file::{KeyFile, KeyFileError, RotationStep, Stage, generate, load, rotate};
+pub use symphony_adapters::keys::{KeyFile, KeyFileError, RotationStep, Stage, generate, load, rotate};

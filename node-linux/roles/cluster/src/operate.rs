@@ -20,14 +20,14 @@ use std::{sync::Arc, time::Duration};
 
 use axum::http::StatusCode;
 use serde::de::DeserializeOwned;
-use symphony_client::WebClient;
-use symphony_model::api::MemberInfo;
-use symphony_protocols::{
+use symphony_adapters::{
     driver::{Commander, Driver, Status, TenureReport},
     http::{ClientError, Health, Problem},
     task,
     tls::Expiry,
 };
+use symphony_client::WebClient;
+use symphony_model::api::MemberInfo;
 use tokio::{
     sync::{Mutex, watch},
     time::Instant,

@@ -2,13 +2,13 @@
 
 use std::{convert::identity, time::Duration};
 
-use symphony_client::WebClient;
-use symphony_config::{CheckScope, Config};
-use symphony_protocols::{
+use symphony_adapters::{
     driver::Status,
     http::{Health, operations, serve},
     task,
 };
+use symphony_client::WebClient;
+use symphony_config::{CheckScope, Config};
 use symphony_service::{ServiceError, listen};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;

@@ -3,14 +3,14 @@
 use std::{thread, time::Duration};
 
 use axum::Router;
-use symphony_client::WebClient;
-use symphony_config::Config;
-use symphony_protocols::{
+use symphony_adapters::{
     driver::Driver,
     http::{Bearer, BodyLimit, Health, Listener},
     task,
     tls::{Expiry, Tls},
 };
+use symphony_client::WebClient;
+use symphony_config::Config;
 use symphony_service::{ServiceError, listen};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;

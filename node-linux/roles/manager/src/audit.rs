@@ -11,12 +11,12 @@ use std::{
     time::Duration,
 };
 
+use symphony_adapters::{backoff::Backoff, broker::Broker, http::ClientError};
 use symphony_client::WebClient;
 use symphony_model::api::{
     Changed,
     published::{PATH, PublishAgain, PublishedMessage, PublishedPage, PublishedSite, PublishedSites},
 };
-use symphony_protocols::{backoff::Backoff, broker::Broker, http::ClientError};
 use symphony_store::{DatabaseError, Store};
 use thiserror::Error;
 use tokio::{

@@ -32,7 +32,7 @@ mod upload;
 use std::{sync::Arc, time::Duration};
 
 use metrics::gauge;
-use symphony_protocols::{
+use symphony_adapters::{
     backoff::Backoff,
     broker::{Broker, BrokerError, server::SoleConsumer},
 };

@@ -3,7 +3,7 @@
 mod collector;
 mod store;
 
-use symphony_protocols::broker::{BrokerError, Delivery};
+use symphony_adapters::broker::{BrokerError, Delivery};
 
 pub(super) use self::{
     collector::Collector,

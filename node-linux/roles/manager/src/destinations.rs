@@ -5,13 +5,13 @@ use std::{
     time::Duration,
 };
 
-use symphony_faults::{KnownReceivers, StoredDestinations};
-use symphony_model::alert::Recipients;
-use symphony_notify::preferences::MailServer;
-use symphony_protocols::{
+use symphony_adapters::{
     smtp::{MailSettingsError, Mailer},
     tls::Tls,
 };
+use symphony_faults::{KnownReceivers, StoredDestinations};
+use symphony_model::alert::Recipients;
+use symphony_notify::preferences::MailServer;
 use symphony_store::{DatabaseError, ReceiverSettings, Store};
 use tokio::{sync::watch, time::sleep};
 use tokio_util::sync::CancellationToken;

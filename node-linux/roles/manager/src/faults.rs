@@ -22,14 +22,14 @@ use std::{path::PathBuf, sync::Arc};
 
 use axum::{Json, Router};
 use futures_util::FutureExt as _;
-use symphony_client::WebClient;
-use symphony_config::Config;
-use symphony_faults::{FAULTS_PATH, Fault, FaultList, FaultLog, SharedLog};
-use symphony_protocols::{
+use symphony_adapters::{
     http::{Bearer, ClientError, Health},
     smtp::Mailer,
     tls::Tls,
 };
+use symphony_client::WebClient;
+use symphony_config::Config;
+use symphony_faults::{FAULTS_PATH, Fault, FaultList, FaultLog, SharedLog};
 use symphony_routes::ManagerError;
 use symphony_service::{Routes, openapi::Operation};
 use tokio::sync::{broadcast, watch};

@@ -26,15 +26,15 @@ use std::{
 };
 
 use metrics::gauge;
-use symphony_client::WebClient;
-use symphony_config as config;
-use symphony_model::records::{FileState, Token};
-use symphony_protocols::{
+use symphony_adapters::{
     backoff::Backoff,
     ftp::{FtpClient, FtpError, FtpSettings, RemoteFile},
     http::Dependency,
     tls::Tls,
 };
+use symphony_client::WebClient;
+use symphony_config as config;
+use symphony_model::records::{FileState, Token};
 use symphony_routes::gauge::as_gauge;
 use symphony_store::{DatabaseError, Store};
 use thiserror::Error;

@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use metrics::gauge;
-use symphony_protocols::{broker::Broker, finding::Flaw, http::Dependency};
+use symphony_adapters::{broker::Broker, finding::Flaw, http::Dependency};
 use symphony_routes::gauge::as_gauge;
 use symphony_store::Store;
 use tokio::{

@@ -5,11 +5,11 @@
 
 use std::{sync::Arc, time::Duration};
 
+use symphony_adapters::http::ClientError;
 use symphony_model::{
     api::LeaderInfo,
     records::{Leader, Token},
 };
-use symphony_protocols::http::ClientError;
 use thiserror::Error;
 use tokio::sync::{Notify, watch};
 use url::Url;

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
+use symphony_adapters::{backoff::Backoff, http::Dependency};
 use symphony_client::WebClient;
-use symphony_protocols::{backoff::Backoff, http::Dependency};
 use symphony_store::Store;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;

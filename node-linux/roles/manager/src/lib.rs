@@ -44,15 +44,15 @@ mod tests;
 mod webhooks;
 mod write_check;
 
-use symphony_config as config;
-use symphony_config::Config;
-use symphony_notify::MailAccount;
-use symphony_protocols::{
+use symphony_adapters::{
     broker,
     http::{Health, Proxy},
     smtp::Mailer,
     tls::Tls,
 };
+use symphony_config as config;
+use symphony_config::Config;
+use symphony_notify::MailAccount;
 use symphony_routes::{ManagerError, PipelineError, changes, items, leader_api::LeaderApi, open_database};
 use symphony_service::{listen, openapi::Tag};
 use symphony_store::Store;

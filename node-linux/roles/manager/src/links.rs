@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use metrics::counter;
+use symphony_adapters::{backoff::Backoff, tls::Tls};
 use symphony_client::WebClient;
 use symphony_model::{
     feed::link::{LinkFailure, LinkFile, LinkState, LinkValidators, ListLink},
     records::FileState,
 };
 use symphony_notify::wording;
-use symphony_protocols::{backoff::Backoff, tls::Tls};
 use symphony_store::Store;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use symphony_adapters::http::{Dependency, Health};
 use symphony_notify::preferences::MailServer;
-use symphony_protocols::http::{Dependency, Health};
 use symphony_store::Store;
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;

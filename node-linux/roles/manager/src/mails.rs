@@ -11,13 +11,13 @@ mod digest;
 use std::{future::Future, sync::Arc, time::Duration};
 
 use metrics::counter;
-use symphony_model::records::{ClaimedDigest, ClaimedMail, MailOutcome, NewMail, Token};
-use symphony_protocols::{
+use symphony_adapters::{
     backoff::Backoff,
     http::Dependency,
     lease::{BootTime, Lease},
     smtp::{MailError, Mailer, OutgoingMail},
 };
+use symphony_model::records::{ClaimedDigest, ClaimedMail, MailOutcome, NewMail, Token};
 use symphony_store::{DatabaseError, Store};
 use tokio::{
     sync::Notify,
@@ -331,8 +331,8 @@ pub(crate) async fn drained(shutdown: &CancellationToken) {
 mod tests {
     use std::path::Path;
 
+    use symphony_adapters::{http::Health, smtp::MailSettings};
     use symphony_model::records::{Leader, MailText};
-    use symphony_protocols::{http::Health, smtp::MailSettings};
 
     use super::*;
 

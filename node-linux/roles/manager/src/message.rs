@@ -1,10 +1,10 @@
 //! Tells what a message of the queue is about: a run, or an item.
 
+use symphony_adapters::broker::Message;
 use symphony_model::{
     item::{Item, weight::Weight},
     run::RunMessage,
 };
-use symphony_protocols::broker::Message;
 
 /// Returns whether a message has the media type of a run, in any case and with any parameters.
 pub(crate) fn is_about_run(message: &Message) -> bool {

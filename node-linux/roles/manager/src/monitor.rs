@@ -2,10 +2,10 @@
 
 use std::{sync::Arc, time::Duration};
 
+use symphony_adapters::{backoff::Backoff, tls::Tls};
 use symphony_config::Secret;
 use symphony_faults::storing::blocks_storing;
 use symphony_notify::webhook::{WebhookClient, WebhookError};
-use symphony_protocols::{backoff::Backoff, tls::Tls};
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 

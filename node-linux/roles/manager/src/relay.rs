@@ -4,15 +4,15 @@ use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use symphony_client::WebClient;
-use symphony_model::records::Leader;
-use symphony_protocols::{
+use symphony_adapters::{
     broker::{
         Broker,
         request::{Ask, AskError},
     },
     http::ClientError,
 };
+use symphony_client::WebClient;
+use symphony_model::records::Leader;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 

@@ -6,9 +6,9 @@ use std::{
 };
 
 use metrics::counter;
+use symphony_adapters::smtp::Mailer;
 use symphony_config::RetentionSettings;
 use symphony_model::clock::ClockLog;
-use symphony_protocols::smtp::Mailer;
 use symphony_store::{DatabaseError, Store};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;

@@ -4,15 +4,15 @@ use std::sync::Arc;
 
 use axum::{Json, Router};
 use futures_util::FutureExt as _;
-use symphony_client::WebClient;
-use symphony_config::{Config, Ftp};
-use symphony_faults::{Subject, storing::StoreCheck};
-use symphony_protocols::{
+use symphony_adapters::{
     broker::Broker,
     http::{Bearer, Health, Listener, Proxy, operations, require_token, require_token_to_change, serve},
     smtp::Mailer,
     tls::Tls,
 };
+use symphony_client::WebClient;
+use symphony_config::{Config, Ftp};
+use symphony_faults::{Subject, storing::StoreCheck};
 use symphony_routes::{ManagerError, access, changes, items, leader_api::LeaderApi};
 use symphony_service::openapi;
 use symphony_store::Store;

@@ -5,12 +5,12 @@ pub(super) mod web;
 
 use std::time::Duration;
 
-use symphony_client::WebClient;
-use symphony_protocols::{
+use symphony_adapters::{
     driver::Status,
     http::Bearer,
     lease::{BootTime, Lease},
 };
+use symphony_client::WebClient;
 use symphony_raft::{DocumentVersion, NodeId, Role};
 
 /// API token of the tests.

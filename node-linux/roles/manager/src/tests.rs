@@ -13,13 +13,13 @@ use axum::Router;
 use reqwest::{Response, StatusCode, header::AUTHORIZATION, redirect};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
-use symphony_model::records::{Leader, MailOutcome, NewFile, Token};
-use symphony_protocols::{
+use symphony_adapters::{
     broker::{self, Broker, Depth},
     ftp_server::{FtpServer, FtpServerSettings},
     http::{ClientError, health::DependencyStatus, serve},
     smtp::MailSettings,
 };
+use symphony_model::records::{Leader, MailOutcome, NewFile, Token};
 use symphony_routes::ManagerError;
 use symphony_store::Store;
 use symphony_test_support::{eventually, in_time};

@@ -3,12 +3,12 @@
 use std::{sync::Arc, time::Duration};
 
 use metrics::counter;
+use symphony_adapters::tls::Tls;
 use symphony_model::records::{ClaimedMail, MailOutcome};
 use symphony_notify::{
     services,
     webhook::{self, WebhookClient, WebhookError},
 };
-use symphony_protocols::tls::Tls;
 use symphony_store::{DatabaseError, Store};
 use tokio::{sync::OnceCell, task::JoinSet, time::sleep};
 use tokio_util::sync::CancellationToken;

@@ -21,9 +21,9 @@ use std::{collections::HashSet, sync::Arc};
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use reqwest::StatusCode;
+use symphony_adapters::{task, tls::Tls};
 use symphony_config::Site;
 use symphony_model::feed::link::{LinkFailure, LinkFile, LinkValidators, ListLink};
-use symphony_protocols::{task, tls::Tls};
 use url::Url;
 
 use self::{
@@ -338,7 +338,7 @@ mod tests {
     }
 
     async fn get(link: &ListLink, known: &LinkValidators) -> Result<Option<LinkFile>, String> {
-        symphony_protocols::tls::install_provider();
+        symphony_adapters::tls::install_provider();
         download(link, known, &Tls::new(None).unwrap()).await.map_err(|failure| failure.reason)
     }
 

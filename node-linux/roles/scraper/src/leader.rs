@@ -2,11 +2,11 @@
 
 use std::{sync::Arc, time::Duration};
 
-use symphony_model::work::{WorkAnswer, WorkRequest};
-use symphony_protocols::broker::{
+use symphony_adapters::broker::{
     Broker,
     request::{Ask, AskError},
 };
+use symphony_model::work::{WorkAnswer, WorkRequest};
 use tokio::time::timeout;
 
 /// A scraper's way to the leader. Cheap to clone.

@@ -15,7 +15,7 @@ use std::{
     },
 };
 
-use symphony_protocols::task;
+use symphony_adapters::task;
 use tokio::sync::{OnceCell, OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 
 /// Largest page, in bytes.

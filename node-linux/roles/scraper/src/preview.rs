@@ -9,6 +9,7 @@ use std::{
     time::Duration,
 };
 
+use symphony_adapters::{tls::Tls, unix_time::now_ms};
 use symphony_config::Site;
 use symphony_extract::product::VARIANTS_MAX;
 use symphony_model::{
@@ -16,7 +17,6 @@ use symphony_model::{
     preview::{PreviewProgress, ShownAmount, SitePreview},
     run::product::ProblemCause,
 };
-use symphony_protocols::{tls::Tls, unix_time::now_ms};
 use symphony_service::preview_events::ProgressSender;
 use tokio::{
     sync::{Semaphore, watch},

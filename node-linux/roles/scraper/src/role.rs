@@ -3,15 +3,15 @@
 use std::{path::Path, sync::Arc, time::SystemTime};
 
 use async_trait::async_trait;
-use symphony_config as config;
-use symphony_config::Config;
-use symphony_protocols::{
+use symphony_adapters::{
     broker::{self, Broker, BrokerError},
     ftp::{FtpClient, FtpError, FtpSettings},
     http::{Health, operations, serve},
     task,
     tls::{Expiry, Tls},
 };
+use symphony_config as config;
+use symphony_config::Config;
 use symphony_service::{ServiceError, listen};
 use thiserror::Error;
 use tokio::{sync::watch, time};

@@ -21,13 +21,13 @@ use std::{
     time::Duration,
 };
 
+use symphony_adapters::{broker::Broker, task, tls::Tls, unix_time::now_ms};
 use symphony_config::{Scraper, Site};
 use symphony_model::{
     run::{RunResult, product::ExpectedProduct},
     schedule::Cadence,
     work::Routine,
 };
-use symphony_protocols::{broker::Broker, task, tls::Tls, unix_time::now_ms};
 use tokio::{
     sync::{Notify, watch},
     time::Instant,

@@ -10,9 +10,9 @@ mod slots;
 
 use std::{collections::HashSet, sync::Arc, time::Duration};
 
+use symphony_adapters::{broker::Broker, tls::Tls};
 use symphony_config as config;
 use symphony_config::Site;
-use symphony_protocols::{broker::Broker, tls::Tls};
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 

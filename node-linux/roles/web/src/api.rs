@@ -22,8 +22,8 @@ mod work;
 use std::sync::LazyLock;
 
 use axum::{Json, Router};
+use symphony_adapters::http;
 use symphony_cluster::{election, operate};
-use symphony_protocols::http;
 use symphony_routes::leader_api::LeaderApi;
 use symphony_service::{
     Routes,

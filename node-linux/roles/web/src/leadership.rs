@@ -19,6 +19,7 @@ pub(crate) mod testing;
 
 use std::{fmt::Debug, panic::RefUnwindSafe, sync::Arc};
 
+use symphony_adapters::{driver::Status, http::Health, lease::BootTime};
 use symphony_client::WebClient;
 use symphony_cluster::{
     election::waiting::{Standing, Standings},
@@ -30,7 +31,6 @@ use symphony_model::{
     api::LeaderInfo,
     records::{Leader, Token},
 };
-use symphony_protocols::{driver::Status, http::Health, lease::BootTime};
 use symphony_store::Store;
 use tokio::{
     sync::{mpsc, watch},

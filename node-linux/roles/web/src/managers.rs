@@ -10,13 +10,13 @@ use axum::{
     response::Response,
 };
 use futures_util::future::select_ok;
+use symphony_adapters::http::{BodyLimit, Problem, Proxy, ProxyError};
 use symphony_client::WebClient;
 use symphony_faults::{
     Fault,
     stages::{LEADER_ADVICE, StoredFigures, diagnose_database, request_within},
 };
 use symphony_model::pipeline::{PipelineReport, Stage, StageName, StageState};
-use symphony_protocols::http::{BodyLimit, Problem, Proxy, ProxyError};
 use symphony_routes::{
     cached::Cached,
     previews::{self, SETTINGS_SIZE_MAX},

@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
-use symphony_cluster::{NodeError, RunningNode, election, keys::Hangups};
-use symphony_config as config;
-use symphony_config::{Config, LeaderMails};
-use symphony_protocols::{
+use symphony_adapters::{
     broker::Broker,
     driver::{Commander, Status},
     http::{Bearer, Health, Listener, Proxy, require_token},
     tls::Tls,
 };
+use symphony_cluster::{NodeError, RunningNode, election, keys::Hangups};
+use symphony_config as config;
+use symphony_config::{Config, LeaderMails};
 use symphony_raft::{Command, Term};
 use symphony_routes::{PipelineError, access, open_database};
 use symphony_service::{ServiceError, listen};

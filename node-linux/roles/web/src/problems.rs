@@ -15,8 +15,8 @@ mod summary;
 
 use std::time::Duration;
 
+use symphony_adapters::task;
 use symphony_faults::{DATABASE, stages::within};
-use symphony_protocols::task;
 use symphony_store::DatabaseError;
 use tokio::time::timeout;
 

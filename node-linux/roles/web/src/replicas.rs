@@ -5,12 +5,12 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
+use symphony_adapters::unix_time::now_ms;
 use symphony_faults::{
     Observation,
     replicas::{Replica, ReplicaRole, Roster},
 };
 use symphony_model::records::Token;
-use symphony_protocols::unix_time::now_ms;
 use symphony_store::{DatabaseError, Store};
 use tokio::time::Instant;
 

@@ -8,6 +8,7 @@ mod unstored;
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
+use symphony_adapters::http::Bearer;
 use symphony_config::Config;
 use symphony_model::{
     definition::{DefinitionView, Source},
@@ -15,7 +16,6 @@ use symphony_model::{
     schedule::{DeclaringScraper, Schedule, ScheduledSite},
     work::{Grant, Orders, Poll, Routine, SiteRef},
 };
-use symphony_protocols::http::Bearer;
 use symphony_store::{DatabaseError, Store};
 use tokio::{
     sync::{MappedMutexGuard, Mutex, MutexGuard, watch},

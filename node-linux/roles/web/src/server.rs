@@ -7,11 +7,11 @@ use std::io;
 
 use axum::{Router, middleware};
 use futures_util::future::try_join_all;
-use symphony_faults::DATABASE;
-use symphony_protocols::{
+use symphony_adapters::{
     http::{self, Listener},
     task,
 };
+use symphony_faults::DATABASE;
 use symphony_routes::access;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;

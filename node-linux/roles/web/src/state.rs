@@ -9,13 +9,13 @@ use std::{
 };
 
 use axum::extract::FromRef;
-use symphony_config::Config;
-use symphony_faults::{Fault, MailClaims};
-use symphony_notify::preferences::General;
-use symphony_protocols::{
+use symphony_adapters::{
     broker::Broker,
     http::{Bearer, Health},
 };
+use symphony_config::Config;
+use symphony_faults::{Fault, MailClaims};
+use symphony_notify::preferences::General;
 use symphony_routes::{access::password::Passwords, leader_api::LeaderApi};
 use symphony_store::Store;
 use tokio::sync::watch;

@@ -24,8 +24,8 @@ use axum::{
     response::Redirect,
     routing::{get, post},
 };
+use symphony_adapters::http::BodyLimit;
 use symphony_prices::comparison::ComparisonSelection;
-use symphony_protocols::http::BodyLimit;
 use symphony_routes::export;
 use tokio_util::sync::CancellationToken;
 

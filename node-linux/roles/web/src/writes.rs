@@ -8,9 +8,9 @@ use std::{
     time::Duration,
 };
 
+use symphony_adapters::http::Health;
 use symphony_faults::{STORAGE, STORAGE_RECOVERY, WriteFailure, WriteHealth, WriteKind};
 use symphony_model::records::Token;
-use symphony_protocols::http::Health;
 use symphony_store::{DatabaseError, Store, TrialScope};
 use tokio::{
     sync::Notify,

@@ -1,6 +1,6 @@
 //! Settings of the FTP client and the FTP server, from the configuration.
 
-use symphony_protocols::{
+use symphony_adapters::{
     ftp::{FtpAddress, FtpSettings, Security},
     ftp_server::FtpServerSettings,
     tls::Tls,

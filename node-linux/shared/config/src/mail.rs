@@ -1,7 +1,7 @@
 //! Settings of the mailer, from the configuration.
 
 use percent_encoding::percent_decode_str;
-use symphony_protocols::{
+use symphony_adapters::{
     oauth,
     smtp::{self, MailSettings},
 };

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde_json::Value;
-use symphony_protocols::http::Problem;
+use symphony_adapters::http::Problem;
 
 /// The member of a [`Problem`] that has the key.
 const KEY_MEMBER: &str = "key";

@@ -15,14 +15,14 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
+use symphony_adapters::{
+    http::{Bearer, BearerError},
+    tls::{Identity, TlsError},
+};
 use symphony_model::{
     feed::{FeedSettings, link::feed_of_path},
     reach::Reach,
     run::is_report,
-};
-use symphony_protocols::{
-    http::{Bearer, BearerError},
-    tls::{Identity, TlsError},
 };
 use tracing_subscriber::{EnvFilter, filter::LevelFilter};
 use url::Url;
@@ -204,7 +204,7 @@ impl Api {
     /// # Errors
     /// [`BearerError`] if the token is missing, too short or has invalid characters.
     pub fn bearer(&self) -> Result<Bearer, BearerError> {
-        Bearer::new(self.token.expose().trim_matches(symphony_protocols::secret::is_padding))
+        Bearer::new(self.token.expose().trim_matches(symphony_adapters::secret::is_padding))
     }
 }
 
@@ -409,7 +409,7 @@ impl Tls {
     }
 
     /// Returns the certificates for all connections.
-    pub fn load(&self) -> Result<symphony_protocols::tls::Tls, TlsError> {
+    pub fn load(&self) -> Result<symphony_adapters::tls::Tls, TlsError> {
         let tls = self.client()?;
         Ok(match (&self.certificate, &self.key) {
             (Some(certificate), Some(key)) => tls.with_identity(Identity::read(certificate, key)?),
@@ -418,8 +418,8 @@ impl Tls {
     }
 
     /// Returns the certificates for outgoing connections.
-    pub fn client(&self) -> Result<symphony_protocols::tls::Tls, TlsError> {
-        symphony_protocols::tls::Tls::new(self.ca.as_deref())
+    pub fn client(&self) -> Result<symphony_adapters::tls::Tls, TlsError> {
+        symphony_adapters::tls::Tls::new(self.ca.as_deref())
     }
 }
 

@@ -5,7 +5,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::known_keys;
 
-const EXAMPLE: &str = include_str!("../../../program/symphony.example.toml");
+const EXAMPLE: &str = include_str!("../../../symphony.example.toml");
 
 fn load_text(text: &str) -> Result<Config, String> {
     let folder = tempfile::tempdir().unwrap();

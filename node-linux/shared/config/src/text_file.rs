@@ -13,7 +13,7 @@ pub(crate) fn read(path: &Path, size_max: u64) -> io::Result<String> {
 
 /// Like [`read`], but also takes UTF-16, which a Windows shell writes when it redirects output.
 pub(crate) fn read_unicode(path: &Path, size_max: u64) -> io::Result<String> {
-    utf8(symphony_protocols::secret::to_utf8(&read_bytes(path, size_max)?))
+    utf8(symphony_adapters::secret::to_utf8(&read_bytes(path, size_max)?))
 }
 
 fn utf8(bytes: Vec<u8>) -> io::Result<String> {

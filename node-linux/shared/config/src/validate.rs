@@ -9,7 +9,7 @@ pub(crate) mod text;
 
 use std::collections::BTreeSet;
 
-use symphony_protocols::{ftp::FtpAddress, smtp};
+use symphony_adapters::{ftp::FtpAddress, smtp};
 use url::Url;
 
 use crate::{
@@ -119,8 +119,8 @@ fn api(check: &mut Check<'_>, config: &Config, role: Option<Role>) {
         let is_needed = matches!(role, Some(Role::Web | Role::Manager));
         check.require(!is_needed, &token, "must be set: nobody may change anything without it");
     } else if let Err(error) = config.api.bearer() {
-        let text = config.api.token.expose().trim_matches(symphony_protocols::secret::is_padding);
-        let cause = symphony_protocols::secret::stray_character(text).map(|cause| format!(", but {cause}"));
+        let text = config.api.token.expose().trim_matches(symphony_adapters::secret::is_padding);
+        let cause = symphony_adapters::secret::stray_character(text).map(|cause| format!(", but {cause}"));
         check.secret_problem(&token, format!("{error}{}", cause.unwrap_or_default()));
     }
     for (index, host) in config.api.hosts.iter().enumerate() {

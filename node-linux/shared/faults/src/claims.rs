@@ -17,7 +17,7 @@ use std::{
     time::Duration,
 };
 
-use symphony_protocols::smtp::MailSettings;
+use symphony_adapters::smtp::MailSettings;
 use tokio::time::Instant;
 
 use super::{Fault, MailClaim, MailGrant};

@@ -2,11 +2,11 @@
 
 use std::{fmt::Display, time::Duration};
 
+use symphony_adapters::http::ClientError;
 use symphony_model::{
     pipeline::{Stage, StageName, StageState},
     records::{Counts, Rates},
 };
-use symphony_protocols::http::ClientError;
 use symphony_store::{DatabaseError, Store};
 use tokio::time::timeout;
 

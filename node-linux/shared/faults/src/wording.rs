@@ -2,12 +2,12 @@
 
 use std::fmt::Write as _;
 
+use symphony_adapters::unix_time::now_ms;
 use symphony_model::{
     alert::{Message, MessageLine, Notice},
     records::MailText,
     text::fnv,
 };
-use symphony_protocols::unix_time::now_ms;
 use time::{OffsetDateTime, macros::format_description};
 
 use super::{Event, FirstLetter, News};

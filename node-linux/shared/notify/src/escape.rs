@@ -3,7 +3,7 @@
 //! No escape works in all dialects of markup, and a webhook does not tell which dialect it reads. So the few signs that
 //! begin markup are replaced by signs that look alike: `<@all>` becomes `‹＠all›`.
 
-use symphony_protocols::direction::is_mark;
+use symphony_adapters::direction::is_mark;
 use url::{Position, Url};
 
 use crate::encoded;

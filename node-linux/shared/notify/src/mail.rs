@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use symphony_config::{Mail, MailOauth, mail_client};
-use symphony_protocols::{
+use symphony_adapters::{
     finding::Finding,
     oauth::{ClientCredentials, TokenClient},
     smtp::{self, MailError, MailSettings, MailSettingsError, Mailer, OauthFault, TokenSource},
     tls::Tls,
 };
+use symphony_config::{Mail, MailOauth, mail_client};
 
 /// The scope of SMTP at Microsoft 365.
 const SCOPE_DEFAULT: &str = "https://outlook.office365.com/.default";

@@ -2,9 +2,9 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use symphony_adapters::smtp::{self, MailSettings};
 use symphony_config::{MailOauth, Mistake, http_url, is_sender, without_secrets};
 use symphony_model::secret::PLACEHOLDER;
-use symphony_protocols::smtp::{self, MailSettings};
 
 use crate::{MailAccount, encoded};
 
@@ -192,7 +192,7 @@ impl From<OauthClient> for MailOauth {
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
-    use symphony_protocols::tls::Tls;
+    use symphony_adapters::tls::Tls;
 
     use super::*;
 

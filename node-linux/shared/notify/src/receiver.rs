@@ -7,8 +7,8 @@ use reqwest::{
     header::{CONTENT_TYPE, HeaderMap},
 };
 use serde_json::Value;
+use symphony_adapters::tls;
 use symphony_model::alert::destination::Service;
-use symphony_protocols::tls;
 use thiserror::Error;
 use tokio::time::timeout;
 

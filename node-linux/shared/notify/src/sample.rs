@@ -4,14 +4,14 @@ use std::error::Error;
 
 use futures_util::future::join_all;
 use serde_json::json;
-use symphony_model::{
-    alert::{Alert, Recipients},
-    change::ChangeSummary,
-};
-use symphony_protocols::{
+use symphony_adapters::{
     smtp::{Mailer, OauthFault, OutgoingMail},
     tls::Tls,
     unix_time::now_ms,
+};
+use symphony_model::{
+    alert::{Alert, Recipients},
+    change::ChangeSummary,
 };
 use symphony_store::Bundle;
 

@@ -16,11 +16,11 @@ mod telegram;
 use std::time::Duration;
 
 use serde_json::Value;
+use symphony_adapters::direction::is_mark;
 use symphony_model::{
     alert::{Destination, Message, MessageLine, destination::Service},
     text::with_separators,
 };
-use symphony_protocols::direction::is_mark;
 
 use self::content::{Body, Content, Line};
 use crate::{escape, text::shorten};

@@ -4,6 +4,7 @@
 mod tests;
 
 use reqwest::Client;
+use symphony_adapters::{http::client, tls::Tls};
 use symphony_model::{
     alert::{
         Destination, HttpTarget, Message,
@@ -11,7 +12,6 @@ use symphony_model::{
     },
     api::IDEMPOTENCY_KEY_HEADER,
 };
-use symphony_protocols::{http::client, tls::Tls};
 use tokio::time::timeout;
 use url::Url;
 

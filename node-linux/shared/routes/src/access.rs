@@ -26,9 +26,9 @@ use axum::{
     middleware::{self, Next},
     response::{IntoResponse as _, Redirect, Response},
 };
+use symphony_adapters::http::{Bearer, BodyLimit, Health, Listener, Problem};
 use symphony_config::Config;
 use symphony_notify::encoded;
-use symphony_protocols::http::{Bearer, BodyLimit, Health, Listener, Problem};
 use symphony_store::{CredentialKind, DatabaseError, Store};
 use tokio::time::timeout;
 

@@ -7,8 +7,8 @@ use axum::{
 };
 use schemars::JsonSchema;
 use serde::Serialize;
+use symphony_adapters::http::Problem;
 use symphony_model::change::{ChangeFeed, ChangeQuery};
-use symphony_protocols::http::Problem;
 use symphony_service::{Routes, openapi::Operation};
 use symphony_store::Store;
 

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use axum::Router;
-use symphony_config::Config;
-use symphony_faults::DATABASE;
-use symphony_protocols::{
+use symphony_adapters::{
     backoff::Backoff,
     http::{Health, Listener},
     tls::Tls,
 };
+use symphony_config::Config;
+use symphony_faults::DATABASE;
 use symphony_service::listen;
 use symphony_store::{DatabaseError, Store};
 use tokio_util::sync::CancellationToken;

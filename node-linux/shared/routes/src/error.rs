@@ -2,7 +2,7 @@
 
 use std::io;
 
-use symphony_protocols::{
+use symphony_adapters::{
     broker::BrokerError,
     ftp_server::FtpServerError,
     http::{BearerError, ClientError},

@@ -17,8 +17,8 @@ use axum::{
     response::{IntoResponse as _, Response},
 };
 use serde::de::DeserializeOwned;
+use symphony_adapters::http::Problem;
 use symphony_model::listing::ItemSelection;
-use symphony_protocols::http::Problem;
 use symphony_service::{
     Routes,
     openapi::{HttpMethod, Operation},

@@ -6,11 +6,11 @@ use axum::{
     http::HeaderMap,
 };
 use serde::Deserialize;
+use symphony_adapters::http::Problem;
 use symphony_model::{
     listing::{ItemSelection, ItemSort, ListedItem},
     records::Page,
 };
-use symphony_protocols::http::Problem;
 use symphony_service::{Routes, openapi::Operation};
 use symphony_store::Store;
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use symphony_protocols::http::Problem;
+use symphony_adapters::http::Problem;
 use symphony_store::DatabaseError;
 
 /// `Retry-After` while the database is unavailable.

@@ -2,7 +2,7 @@
 
 use std::{io, net::SocketAddr};
 
-use symphony_protocols::tls::TlsError;
+use symphony_adapters::tls::TlsError;
 use thiserror::Error;
 use tokio::task::JoinError;
 

@@ -3,13 +3,13 @@
 use std::{io, net::SocketAddr, time::Duration};
 
 use axum::{Router, http::Uri};
-use symphony_config::Config;
-use symphony_protocols::{
+use symphony_adapters::{
     dual_stack,
     http::{Health, Listener, Problem, health::DependencyStatus, operations, serve},
     task,
     tls::Tls,
 };
+use symphony_config::Config;
 use tokio::{net::TcpListener, task::JoinHandle};
 use tokio_util::sync::CancellationToken;
 

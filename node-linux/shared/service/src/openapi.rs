@@ -7,11 +7,11 @@ use std::ops::RangeInclusive;
 
 use schemars::{JsonSchema, SchemaGenerator, generate::SchemaSettings};
 use serde_json::{Map, Value, json};
+use symphony_adapters::http::{Problem, health::Report, problem};
 use symphony_model::{
     api::{FORMAT, FORMAT_HEADER},
     pipeline::PipelineReport,
 };
-use symphony_protocols::http::{Problem, health::Report, problem};
 
 const JSON: &str = "application/json";
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use symphony_protocols::tls;
+use symphony_adapters::tls;
 
 /// Returns a client for this process's own server, which opens a new connection for each request. Logs a failure.
 pub fn own_client(timeout: Duration) -> Option<reqwest::Client> {

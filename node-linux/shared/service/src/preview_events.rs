@@ -8,8 +8,8 @@ use axum::{
     response::{IntoResponse as _, Response},
 };
 use futures_util::{Stream, StreamExt as _, stream};
+use symphony_adapters::http::{ClientError, Problem};
 use symphony_model::preview::{PREVIEW_EVENTS_TYPE, PREVIEW_SIZE_MAX, PreviewEvent, PreviewProgress, SitePreview};
-use symphony_protocols::http::{ClientError, Problem};
 use tokio::{sync::watch, time::timeout};
 
 /// Time between two lines.

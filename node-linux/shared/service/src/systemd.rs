@@ -6,7 +6,7 @@
 use std::{env, sync::OnceLock, time::Duration};
 
 use sd_notify::NotifyState;
-use symphony_protocols::driver::Commander;
+use symphony_adapters::driver::Commander;
 use tokio::time::sleep;
 
 use crate::own_client::own_client;

@@ -9,13 +9,13 @@ use std::{
 };
 
 use clap::Args;
+use symphony_adapters::secret::to_utf8;
 use symphony_cluster::{
     election::cluster_id,
     keys::{KeyFile, KeyFileError},
 };
 use symphony_config::Node;
 use symphony_model::api::{MemberInfo, Members};
-use symphony_protocols::secret::to_utf8;
 use thiserror::Error;
 use zeroize::Zeroizing;
 

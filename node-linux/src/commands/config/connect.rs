@@ -3,9 +3,9 @@
 use std::{fmt::Write as _, process::ExitCode, time::Duration};
 
 use futures_util::future::join_all;
+use symphony_adapters::{broker, finding::Finding, ftp, tls::Tls};
 use symphony_config::{Loaded, Role, ftp_client};
 use symphony_notify::{MailAccount, webhook::WebhookClient};
-use symphony_protocols::{broker, finding::Finding, ftp, tls::Tls};
 use tokio::{runtime, time::timeout};
 
 use crate::{

@@ -7,8 +7,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use symphony_adapters::{task, unix_time::now_ms};
 use symphony_config::Config;
-use symphony_protocols::{task, unix_time::now_ms};
 use symphony_store::{DatabaseError, backup_has_items};
 
 use super::{DataError, at, check_exists, rename_database};

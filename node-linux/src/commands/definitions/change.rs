@@ -9,10 +9,10 @@ use std::{
     process,
 };
 
+use symphony_adapters::unix_time::now_ms;
 use symphony_client::DefinitionAction;
 use symphony_config::{Site, page_url};
 use symphony_model::definition::{DefinitionView, Expected, Kind, SettingsRequest, SiteTable, State};
-use symphony_protocols::unix_time::now_ms;
 use url::Url;
 
 use super::{

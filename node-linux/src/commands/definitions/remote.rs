@@ -2,10 +2,10 @@
 
 use std::{cell::RefCell, time::Duration};
 
+use symphony_adapters::http::ClientError;
 use symphony_client::{DefinitionAction, WebClient};
 use symphony_config::Config;
 use symphony_model::definition::{DefinitionView, Kind};
-use symphony_protocols::http::ClientError;
 use tokio::{
     runtime,
     time::{Instant, sleep},

@@ -1,13 +1,13 @@
 //! Formats sites, feeds and rules: as text for the terminal, and as TOML.
 
 use serde_json::Value;
+use symphony_adapters::unix_time::now_ms;
 use symphony_cluster::operate::format_span;
 use symphony_model::{
     definition::{DefinitionView, FeedTable, Kind, SiteTable, State},
     health::Condition,
     secret::PLACEHOLDER,
 };
-use symphony_protocols::unix_time::now_ms;
 
 use super::keys::list_name;
 use crate::{

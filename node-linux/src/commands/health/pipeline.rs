@@ -2,11 +2,11 @@
 
 use std::{fmt::Write as _, process::ExitCode, time::Instant};
 
+use symphony_adapters::{broker::check::queue_failure, tls::Tls};
 use symphony_client::WebClient;
 use symphony_config::{Config, Loaded};
 use symphony_faults::storing::blocks_storing;
 use symphony_model::pipeline::{PipelineReport, Stage, StageName, StageState};
-use symphony_protocols::{broker::check::queue_failure, tls::Tls};
 use tokio::time::sleep;
 
 use super::{HealthError, RETRY_EVERY};

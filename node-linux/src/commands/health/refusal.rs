@@ -1,14 +1,14 @@
 //! Finds out whether a role that is not ready can become so by waiting.
 
 use serde::Deserialize;
+use symphony_adapters::{
+    broker,
+    tls::{Refusal, Tls},
+};
 use symphony_client::WebClient;
 use symphony_cluster::operate::MemberState;
 use symphony_config::{Config, Role};
 use symphony_faults::DATABASE;
-use symphony_protocols::{
-    broker,
-    tls::{Refusal, Tls},
-};
 
 use crate::commands::status::TIMEOUT;
 

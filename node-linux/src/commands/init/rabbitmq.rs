@@ -5,8 +5,8 @@ use std::{collections::BTreeMap, io};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
+use symphony_adapters::broker::amqp::queue_arguments;
 use symphony_config as config;
-use symphony_protocols::broker::amqp::queue_arguments;
 
 /// Bytes of salt that RabbitMQ puts before a password.
 const SALT_SIZE: usize = 4;

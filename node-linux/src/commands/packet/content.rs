@@ -1,6 +1,6 @@
 //! Prints the decrypted content of a datagram.
 
-use symphony_protocols::state_file::{PEERS_MAX, VALUE_MAX};
+use symphony_adapters::store::{PEERS_MAX, VALUE_MAX};
 use symphony_raft::{
     Body, Document, DocumentVersion, Incarnation, Instant, Member, Message, Verdict,
     secure::{Content, Handshake, Kind},

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use symphony_protocols::state_file::{self, State};
+use symphony_adapters::store::{self, State};
 use symphony_raft::{
     Incarnation, NodeId, Session,
     secure::{Endpoints, Header, Kind},
@@ -19,7 +19,7 @@ pub(super) fn find(header: &Header, state: Option<&Path>) -> Result<Endpoints, S
             header.from.0, header.to.0
         ));
     };
-    let state = state_file::read(path).map_err(|error| error.to_string())?;
+    let state = store::read(path).map_err(|error| error.to_string())?;
     find_in(&state, header).map_err(|reason| format!("{}: {reason}", path.display()))
 }
 

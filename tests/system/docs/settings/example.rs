@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use crate::docs::markdown::Page;
 
-const FILE: &str = "node-linux/program/symphony.example.toml";
+const FILE: &str = "node-linux/symphony.example.toml";
 
 /// What the file says about a key or a table.
 pub(super) struct Comment {

@@ -1,7 +1,7 @@
 //! A node that blocks publishers, because its disk is full.
 
+use symphony_adapters::broker::request::AskError;
 use symphony_adapters::{broker::check::check, finding::Finding, tls::Tls};
-use symphony_protocols::broker::request::AskError;
 use symphony_test_support::{PATIENCE, until};
 use symphony_tests::queue::ready;
 

@@ -1,7 +1,7 @@
 //! A RabbitMQ that runs, but is broken as after a full disk.
 
+use symphony_adapters::broker::check::queue_failure;
 use symphony_adapters::{broker::check::check, finding::Finding, tls::Tls};
-use symphony_protocols::broker::check::queue_failure;
 use symphony_tests::queue::ready;
 
 use super::*;

@@ -7,12 +7,12 @@ use std::{
 
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, join_all};
+use symphony_adapters::broker::request::{Ask, AskError, BODY_LEN_MAX};
 use symphony_adapters::{
     broker::{Broker, check::check},
     finding::Finding,
     tls::Tls,
 };
-use symphony_protocols::broker::request::{Ask, AskError, BODY_LEN_MAX};
 use symphony_test_support::{PATIENCE, until};
 use symphony_tests::{proxy::Proxy, queue::ready};
 use tokio::task::JoinHandle;

@@ -6,8 +6,8 @@
 use std::collections::HashSet;
 
 use serde::Deserialize as _;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{feed::FeedSettings, run::RunResult};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::definitions::rows::Row;
 use crate::store::Store;

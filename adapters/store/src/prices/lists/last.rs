@@ -7,6 +7,7 @@ use std::collections::HashMap;
 
 use serde::Deserialize;
 use serde_json::Value;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::Percentages,
     feed::link,
@@ -15,7 +16,6 @@ use symphony_model::{
     records::Token,
 };
 use symphony_prices::lists::{ItemSummary, LastList, ListReading, PriceList};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::definitions::rows;
 use crate::query::value;

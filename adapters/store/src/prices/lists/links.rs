@@ -4,6 +4,7 @@ use std::{collections::HashMap, time::Duration};
 
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::Notice,
     feed::{
@@ -13,7 +14,6 @@ use symphony_model::{
     notice::{Presence, Subject},
     records::{MailText, Token},
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::notices::lifecycle::{self, Observation};
 use crate::query::value;

@@ -1,12 +1,12 @@
 //! The queue of fetched price lists, with the processing state of each.
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     feed::{FeedSettings, ListState},
     records::Token,
 };
 use symphony_prices::lists::PriceList;
-use symphony_protocols::sql::DatabaseError;
 
 use crate::items::present;
 use crate::prices::lists::versions;

@@ -6,7 +6,7 @@
 //! Only [`mark_lists`] writes the mark, and only [`is_marked`] tests for it. It must stay a space, because other releases write
 //! and read the same mark.
 
-use symphony_protocols::sql::DatabaseError;
+use symphony_adapters::sql::DatabaseError;
 
 use crate::write::Write;
 

@@ -5,8 +5,8 @@
 //! itself is undone.
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{alert::Rules, definition::FeedTable, feed::FeedSettings, records::Token};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::items::update;
 use crate::query::{row, value};

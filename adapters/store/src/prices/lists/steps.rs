@@ -7,6 +7,7 @@
 //! row may differ from its item only because it is read differently. `former` and `reader_since_ms` serve to tell that
 //! from a change by the supplier: see `symphony_model::change::reading`.
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::{Notice, Rules},
     change::{
@@ -21,7 +22,6 @@ use symphony_model::{
     update::Arrival,
 };
 use symphony_prices::lists::{FormerList, LastList, ListFields, PriceList};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;
 use crate::definitions::names;

@@ -1,11 +1,11 @@
 //! Compares the lists of a feed with each other.
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     feed::{FeedSettings, ListState},
     records::Token,
 };
 use symphony_prices::lists::{ListVersion, PriceList};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::session::Session;
 use crate::query::value;

@@ -13,12 +13,12 @@ use std::{
 };
 
 use serde::Deserialize;
+use symphony_adapters::{sql::DatabaseError, task};
 use symphony_prices::comparison::{
     ComparedProduct, Comparison, ComparisonSelection, SOURCES_MAX,
     columns::Columns,
     offer_table::{OfferTable, Position},
 };
-use symphony_protocols::{sql::DatabaseError, task};
 
 use crate::items::present;
 use crate::prices::products::matching::{self, CandidateRow};

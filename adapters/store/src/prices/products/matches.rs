@@ -1,5 +1,6 @@
 //! The offers of one product, and the items that users join or part.
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     change::{
         Candidate,
@@ -8,7 +9,6 @@ use symphony_model::{
     listing::ListedItem,
     records::Token,
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;
 use crate::prices::products::matching::{self, CandidateRow};

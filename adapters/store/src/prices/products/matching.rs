@@ -10,6 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     change::{
         Candidate, ItemState, OFFERS_MAX, Offers,
@@ -19,7 +20,6 @@ use symphony_model::{
     shop,
     stock::Stock,
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::prices::products::sources;
 use crate::query::session::{Rows, Session};

@@ -1,12 +1,12 @@
 //! Reads which shops and suppliers are behind sites and feeds, and remembers their roles.
 
 use serde::Deserialize;
+use symphony_adapters::{sql::DatabaseError, unix_time::now_ms};
 use symphony_model::{
     definition::Definition,
     listing::sources::{SourceRole, Sources},
     records::Token,
 };
-use symphony_protocols::{sql::DatabaseError, unix_time::now_ms};
 
 use crate::query::session::Session;
 use crate::query::{row, value};

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{alert::Event, update::Raised};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::alerts::raised::{self, NewAlert, short_hash};
 use crate::query::{row, value};

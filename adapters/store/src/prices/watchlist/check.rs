@@ -2,9 +2,9 @@
 //!
 //! The items of the run are stored already: they have come through the queue before the result.
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{change::Change, item::Item};
 use symphony_prices::watchlist::{Check, ProductAlert};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::items::update;
 use crate::prices::offers;

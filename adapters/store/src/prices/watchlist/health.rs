@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::{Recipients, Watch},
     notice::{KeyName, NoticeKind, Phase, Receiver, Subject},
@@ -9,7 +10,6 @@ use symphony_model::{
 use symphony_prices::watchlist::{
     OutageCheck, OutageReport, Outages, Product, ProductAlert, ProductRow, ProductSummary, ProductView, TrackedSite,
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::notices::{lifecycle, receivers};
 use crate::preferences;

@@ -3,12 +3,12 @@
 use std::collections::HashMap;
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::Watch,
     item::{Item, Money},
 };
 use symphony_prices::watchlist::{History, PriceStep, ProductRow};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::prices::products::matching;
 use crate::prices::watchlist::row;

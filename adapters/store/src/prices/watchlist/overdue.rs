@@ -1,11 +1,11 @@
 //! Remembers whether overdue checks have had their notice.
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::Notice,
     notice::{NoticeStep, Presence, Subject},
     records::Token,
 };
-use symphony_protocols::sql::DatabaseError;
 
 use crate::notices::lifecycle::{self, Observation};
 use crate::preferences;

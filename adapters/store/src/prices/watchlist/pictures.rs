@@ -1,8 +1,8 @@
 //! The pictures of tracked products. They are stored, so that the user's browser sends nothing to the shops.
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::records::Token;
 use symphony_prices::watchlist::TrackedSite;
-use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;
 use crate::prices::watchlist::row;

@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use serde::Deserialize;
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::schedule::{
     SiteSchedule,
     round::{self, ResultTimes, RoundMember},
 };
 use symphony_prices::watchlist::TrackedSite;
-use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;
 use crate::prices::watchlist::run::Products;

@@ -2,13 +2,13 @@
 //!
 //! A transaction that writes must first call `history::lock`, which keeps other transactions from changing items and sites.
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::Rules,
     change::{Change, ChangeQuery},
     item::{Item, weight::Weight},
 };
 use symphony_prices::watchlist::{Check, Product, StoredFacts, TrackedSite, strangers};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history::{self, First};
 use crate::items::update;

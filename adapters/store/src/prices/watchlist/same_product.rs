@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, HashSet};
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::Recipients,
     item::Item,
     notice::{KeyName, Receiver, Subject},
 };
 use symphony_prices::watchlist::{HealthNotice, Product, ProductView, TrackedSite};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::mails::outbox::Receivers;
 use crate::notices::{lifecycle, receivers};

@@ -2,8 +2,8 @@
 
 use std::collections::HashMap;
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_prices::watchlist::{Product, ProductHead, TrackedSite};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::query::session::Session;
 use crate::query::value;

@@ -2,12 +2,12 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     notice::{KeyName, NoticeKey, Subject},
     records::Token,
 };
 use symphony_prices::watchlist::{Outage, TrackedSite};
-use symphony_protocols::sql::DatabaseError;
 
 use crate::changes::history;
 use crate::notices::lifecycle;

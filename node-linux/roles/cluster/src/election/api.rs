@@ -10,7 +10,7 @@ use axum::{
     response::Response,
 };
 use serde::{Deserialize, Serialize};
-use symphony_protocols::{
+use symphony_adapters::{
     driver::{Commander, DriverError, Status},
     http::{Bearer, Problem, require_token_to_change},
 };
@@ -126,7 +126,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use serde_json::Value;
-    use symphony_protocols::{driver::Driver, http, state_file::Store, udp};
+    use symphony_adapters::{driver::Driver, http, store::Store, udp};
     use symphony_raft::{ClusterId, Config, Key, KeyRing, Member, Timing};
     use symphony_test_support::{in_time, until};
     use tokio::net::TcpListener;

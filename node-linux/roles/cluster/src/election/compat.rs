@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use symphony_adapters::store::State;
 use symphony_config as config;
-use symphony_protocols::state_file::State;
 use symphony_raft::{KeyRing, NodeId};
 
 use super::{ElectionError, NodeConfig, cluster_id, first_members, timing};

@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use symphony_adapters::{driver::VALUE_MAX, udp::Names};
 use symphony_config as config;
-use symphony_protocols::{driver::VALUE_MAX, udp::Names};
 use symphony_raft::{Member, NodeId};
 use symphony_service::format::{self, LaterFormat};
 use thiserror::Error;

@@ -3,10 +3,10 @@
 use std::{collections::BTreeMap, net::SocketAddr, time::Duration};
 
 use futures_util::future::join_all;
+use symphony_adapters::http::ClientError;
 use symphony_client::WebClient;
 use symphony_config as config;
 use symphony_model::api::Members;
-use symphony_protocols::http::ClientError;
 
 use super::{directory::AddressBook, first_members, origin_of};
 

@@ -6,10 +6,10 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
+use symphony_adapters::http::ClientError;
 use symphony_client::WebClient;
 use symphony_config as config;
 use symphony_model::api::{MemberInfo, Members};
-use symphony_protocols::http::ClientError;
 use thiserror::Error;
 use tokio::time::sleep;
 

@@ -2,9 +2,9 @@
 
 use std::collections::VecDeque;
 
+use symphony_adapters::http::ClientError;
 use symphony_client::WebClient;
 use symphony_model::api::Members;
-use symphony_protocols::http::ClientError;
 use symphony_raft::Term;
 
 /// Remembers the members of every response, because the first node may stop or be removed.

@@ -16,12 +16,12 @@ use axum::{
     http::StatusCode,
 };
 use serde::Deserialize;
-use symphony_config as config;
-use symphony_model::api::{LeaderInfo, MemberInfo, Members};
-use symphony_protocols::{
+use symphony_adapters::{
     driver::{ClusterView, DriverError, VALUE_MAX},
     http::Problem,
 };
+use symphony_config as config;
+use symphony_model::api::{LeaderInfo, MemberInfo, Members};
 use symphony_raft::{ChangeError, DocumentVersion, Member, MemberChange, MemberKind, NodeId};
 use symphony_service::{
     Routes,

@@ -3,11 +3,11 @@
 use std::{io, path::Path};
 
 use rustix::fs::{Access, AtFlags, CWD, accessat};
-use symphony_config as config;
-use symphony_protocols::{
-    state_file::{State, Store, StoreError},
+use symphony_adapters::{
+    store::{State, Store, StoreError},
     udp,
 };
+use symphony_config as config;
 use symphony_raft::{DocumentVersion, Member, NodeId, PROMISE_ASSUMED};
 use tokio::net::UdpSocket;
 

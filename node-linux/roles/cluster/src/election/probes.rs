@@ -7,8 +7,8 @@ use axum::{
     extract::{Query, State},
     response::Response,
 };
+use symphony_adapters::{driver::Status, lease::Lease};
 use symphony_model::api::LeaderInfo;
-use symphony_protocols::{driver::Status, lease::Lease};
 use symphony_service::{
     Routes,
     openapi::{HttpMethod, Operation},

@@ -7,14 +7,14 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use metrics::gauge;
-use symphony_client::WebClient;
-use symphony_model::api::{MemberInfo, Members};
-use symphony_protocols::{
+use symphony_adapters::{
     driver::{Commander, Driver, Status},
     http::Health,
     lease::Lease,
     task,
 };
+use symphony_client::WebClient;
+use symphony_model::api::{MemberInfo, Members};
 use symphony_raft::{Alarm, NodeId, Term};
 use tokio::{sync::watch, time::sleep};
 

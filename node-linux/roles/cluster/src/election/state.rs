@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use symphony_protocols::driver::{Commander, Status};
+use symphony_adapters::driver::{Commander, Status};
 use tokio::sync::watch;
 
 use super::directory::AddressBook;

@@ -10,8 +10,8 @@ use axum::{
 };
 use futures_util::{StreamExt as _, stream};
 use serde::{Deserialize, Serialize};
+use symphony_adapters::{http::Problem, lease::BootTime, unix_time::now_ms};
 use symphony_model::api::LeaderInfo;
-use symphony_protocols::{http::Problem, lease::BootTime, unix_time::now_ms};
 use tokio::{
     sync::{Semaphore, SemaphorePermit},
     time::{Instant, sleep, timeout},

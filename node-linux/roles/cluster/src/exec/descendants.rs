@@ -6,7 +6,7 @@ use std::{
 };
 
 use rustix::process::{Pid, Signal, WaitOptions, getpid, wait};
-use symphony_protocols::backoff::Backoff;
+use symphony_adapters::backoff::Backoff;
 
 use crate::processes;
 

@@ -34,7 +34,7 @@ use clap::Parser;
 use futures_util::future::OptionFuture;
 use rustix::process::{Pid, Signal, setsid};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
-use symphony_protocols::lease::BootTime;
+use symphony_adapters::lease::BootTime;
 use tokio::signal::{unix as signals, unix::SignalKind};
 
 use super::{

@@ -3,7 +3,7 @@
 use std::{io, os::fd::OwnedFd, path::PathBuf, time::Duration};
 
 use rustix::process::{Pid, Signal};
-use symphony_protocols::{backoff::Backoff, driver::Status};
+use symphony_adapters::{backoff::Backoff, driver::Status};
 use symphony_service::systemd;
 use tokio::{
     io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader},

@@ -2,12 +2,12 @@
 
 use std::{io, net::IpAddr, time::Duration};
 
-use symphony_config as config;
-use symphony_protocols::{
+use symphony_adapters::{
     address_lifetime::{REMOVAL_DELAY_MAX, REMOVAL_LEAD_MAX, lifetime_within},
     interface::{Announcer, Interfaces},
     lease::{BootTime, Lease},
 };
+use symphony_config as config;
 
 use super::{
     AddressError,

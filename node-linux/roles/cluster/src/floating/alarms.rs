@@ -2,7 +2,7 @@
 
 use std::{net::IpAddr, time::Duration};
 
-use symphony_protocols::http::Health;
+use symphony_adapters::http::Health;
 use tokio::time::Instant;
 
 use super::{AddressError, peers::Peer, prober::Rival};

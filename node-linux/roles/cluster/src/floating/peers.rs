@@ -6,9 +6,9 @@ use std::{net::IpAddr, time::Duration};
 
 use futures_util::future::join_all;
 use serde::Deserialize;
+use symphony_adapters::{driver::Commander, task};
 use symphony_client::WebClient;
 use symphony_model::api::MemberInfo;
-use symphony_protocols::{driver::Commander, task};
 use tokio::{
     sync::watch,
     time::{Instant, sleep},

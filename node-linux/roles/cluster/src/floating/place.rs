@@ -8,8 +8,8 @@
 use std::{io, net::IpAddr};
 
 use ipnet::IpNet;
+use symphony_adapters::interface::{Address, Assigned, Interfaces, Link};
 use symphony_config::FloatingAddress;
-use symphony_protocols::interface::{Address, Assigned, Interfaces, Link};
 
 use super::AddressError;
 

@@ -12,7 +12,7 @@ use std::{
     time::Duration,
 };
 
-use symphony_protocols::{
+use symphony_adapters::{
     interface::{Hardware, Interfaces, Link, Probe},
     lease::Lease,
 };

@@ -6,12 +6,12 @@
 
 use std::{net::IpAddr, time::Duration};
 
-use symphony_config as config;
-use symphony_protocols::{
+use symphony_adapters::{
     address_lifetime::{REMOVAL_LEAD_MAX, lifetime_within},
     backoff::Backoff,
     driver::{Lease, LeaseHold},
 };
+use symphony_config as config;
 use tokio::time::Instant;
 
 use super::{AddressError, addresses::Addresses, place::Place};

@@ -12,7 +12,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use symphony_protocols::{
+use symphony_adapters::{
     address_lifetime::LIFETIME_MAX,
     interface::{Address, Assigned, Grant, Interfaces, Link},
 };

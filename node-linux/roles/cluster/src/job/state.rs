@@ -11,9 +11,9 @@
 
 use std::{collections::VecDeque, net::IpAddr, sync::Arc, time::Duration};
 
+use symphony_adapters::unix_time::now_ms;
 use symphony_config as config;
 use symphony_config::CheckScope;
-use symphony_protocols::unix_time::now_ms;
 use tokio::time::Instant;
 
 use super::{

@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use symphony_protocols::driver::Driver;
+use symphony_adapters::driver::Driver;
 use symphony_raft::KeyRing;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;

@@ -1,8 +1,8 @@
 //! `symphony exec` on macOS, which refuses. Only Linux lets a guard keep all descendants of a program, and end them in
 //! time.
 
+use symphony_adapters::driver::Status;
 use symphony_config as config;
-use symphony_protocols::driver::Status;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 

@@ -2,9 +2,9 @@
 
 use std::{io, net::IpAddr, thread};
 
+use symphony_adapters::{driver::Driver, http::Health};
 use symphony_client::WebClient;
 use symphony_config as config;
-use symphony_protocols::{driver::Driver, http::Health};
 
 use crate::{NodeError, claim::Leases, election::directory::AddressBook, job::JobMonitor};
 

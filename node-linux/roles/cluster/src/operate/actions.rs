@@ -4,7 +4,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
-use symphony_protocols::http::Problem;
+use symphony_adapters::http::Problem;
 use tokio::time::timeout;
 
 use super::{Cluster, MemberReport, VERSION, conflict, relayed, report::obstacles, unavailable, url_of};

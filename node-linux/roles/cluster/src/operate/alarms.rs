@@ -3,7 +3,7 @@
 use std::time::SystemTime;
 
 use serde::{Deserialize, Serialize};
-use symphony_protocols::driver::Status;
+use symphony_adapters::driver::Status;
 use symphony_raft::Alarm;
 
 use super::Cluster;

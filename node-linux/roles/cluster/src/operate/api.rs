@@ -8,7 +8,7 @@ use axum::{
     response::Response,
 };
 use serde::Deserialize;
-use symphony_protocols::{
+use symphony_adapters::{
     driver::TenureReport,
     http::{Bearer, Problem, require_token},
 };

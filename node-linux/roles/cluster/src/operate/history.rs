@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
+use symphony_adapters::{driver::TenureReport, http::Problem};
 use symphony_model::api::MemberInfo;
-use symphony_protocols::{driver::TenureReport, http::Problem};
 
 use super::{Cluster, LeaderChange, records::TENURES_MAX, unavailable};
 use crate::job::JobEvent;

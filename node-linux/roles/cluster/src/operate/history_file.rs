@@ -7,7 +7,7 @@ use std::{
 
 use serde::{Deserialize as _, Serialize};
 use serde_json::Value;
-use symphony_protocols::driver::TenureReport;
+use symphony_adapters::driver::TenureReport;
 use symphony_service::format::{self, LaterFormat, unknown::Parsed};
 use thiserror::Error;
 

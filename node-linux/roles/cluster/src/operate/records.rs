@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use symphony_protocols::driver::{EndCode, TenureReport};
+use symphony_adapters::driver::{EndCode, TenureReport};
 
 use super::{ReasonCode, format_span};
 
@@ -116,7 +116,7 @@ fn change(old: Option<&TenureReport>, new: &TenureReport) -> LeaderChange {
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
-    use symphony_protocols::driver::Tenure;
+    use symphony_adapters::driver::Tenure;
 
     use super::*;
 

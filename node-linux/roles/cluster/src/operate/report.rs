@@ -4,13 +4,13 @@ use std::{fmt, net::IpAddr, time::Duration};
 
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
-use symphony_model::api::MemberInfo;
-use symphony_protocols::{
+use symphony_adapters::{
     driver::{EndCode, PeerContact, TenureReport},
     http::Problem,
     lease::Lease,
     unix_time::now_ms,
 };
+use symphony_model::api::MemberInfo;
 use symphony_raft::Role;
 use tokio::time::{Instant, sleep};
 

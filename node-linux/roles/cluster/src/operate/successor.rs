@@ -3,8 +3,8 @@
 use std::{cmp::Reverse, time::Duration};
 
 use futures_util::future::join_all;
+use symphony_adapters::driver::DriverError;
 use symphony_model::api::MemberInfo;
-use symphony_protocols::driver::DriverError;
 use symphony_raft::{Command, CommandError, NodeId};
 use tokio::time::{Instant, sleep};
 use tracing::debug;

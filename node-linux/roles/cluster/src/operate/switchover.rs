@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use symphony_protocols::{driver::DriverError, http::Problem};
+use symphony_adapters::{driver::DriverError, http::Problem};
 use symphony_raft::{Command, CommandError, NodeId};
 use tokio::time::{Instant, sleep, timeout};
 

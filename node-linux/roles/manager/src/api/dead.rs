@@ -10,11 +10,11 @@ use axum::{
     extract::{Query, State},
 };
 use serde::Deserialize;
+use symphony_adapters::http::Problem;
 use symphony_model::{
     api::{Changed, DeadLetterInfo, DeadList},
     records::Token,
 };
-use symphony_protocols::http::Problem;
 use symphony_service::{
     Routes,
     openapi::{HttpMethod, Operation},

@@ -10,12 +10,12 @@ use axum::{
     response::{IntoResponse as _, Response},
     routing::{any, get},
 };
-use symphony_config as config;
-use symphony_model::{api::TERM_HEADER, records::Leader};
-use symphony_protocols::http::{
+use symphony_adapters::http::{
     ClientError, Problem, Proxy, ProxyError,
     target::{TargetError, target},
 };
+use symphony_config as config;
+use symphony_model::{api::TERM_HEADER, records::Leader};
 use symphony_routes::access::accepts_html;
 use tokio::time::{sleep, timeout};
 

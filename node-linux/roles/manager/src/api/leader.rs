@@ -7,11 +7,11 @@ use axum::{
     http::{HeaderValue, StatusCode, header},
     response::{IntoResponse as _, Response},
 };
+use symphony_adapters::http::{BodyLimit, Problem};
 use symphony_model::{
     api::LeaderInfo,
     records::{Leader, Token},
 };
-use symphony_protocols::http::{BodyLimit, Problem};
 use symphony_service::{
     Routes,
     format::request::JsonBody,

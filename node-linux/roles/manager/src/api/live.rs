@@ -14,11 +14,11 @@ use axum::{
     routing::{any, get},
 };
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
-use symphony_config::Config;
-use symphony_protocols::{
+use symphony_adapters::{
     backoff::Backoff,
     http::{Bearer, Problem, Proxy, events::Feed},
 };
+use symphony_config::Config;
 use symphony_routes::origin::origin;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;

@@ -4,18 +4,18 @@ use std::sync::Arc;
 
 use axum::{Json, Router};
 use futures_util::future::join_all;
+use symphony_adapters::{
+    broker::{Broker, server::QueueServer},
+    finding::Flaw,
+    http::Health,
+    smtp::OauthFault,
+};
 use symphony_client::WebClient;
 use symphony_faults::{
     stages::{SOURCE_TIMEOUT, StoredFigures, diagnose_database, request_within, within},
     storing::{LeaderAnswer, StoreCheck},
 };
 use symphony_model::pipeline::{PipelineReport, Stage, StageName, StageState};
-use symphony_protocols::{
-    broker::{Broker, server::QueueServer},
-    finding::Flaw,
-    http::Health,
-    smtp::OauthFault,
-};
 use symphony_routes::cached::Cached;
 use symphony_service::{Routes, openapi};
 use symphony_store::Store;

@@ -6,6 +6,12 @@ use axum::{Json, Router, extract::State, http::StatusCode, response::Response};
 use futures_util::future::BoxFuture;
 use serde::Deserialize;
 use serde_json::{Map, Value};
+use symphony_adapters::{
+    http::{BodyLimit, Problem},
+    task,
+    tls::Tls,
+    unix_time::now_ms,
+};
 use symphony_client::WebClient;
 use symphony_config::{AlertSettings, Config, Mistake, Site, definition::checked, list_link};
 use symphony_model::{
@@ -22,12 +28,6 @@ use symphony_notify::{
     Notices,
     preferences::{General, MailServer},
     sample,
-};
-use symphony_protocols::{
-    http::{BodyLimit, Problem},
-    task,
-    tls::Tls,
-    unix_time::now_ms,
 };
 use symphony_routes::{
     previews::{self, SETTINGS_SIZE_MAX, SampleRequest, SentSample, Upload},

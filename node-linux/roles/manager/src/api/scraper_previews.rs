@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use serde_json::Value;
-use symphony_client::WebClient;
-use symphony_model::preview::SitePreview;
-use symphony_protocols::{
+use symphony_adapters::{
     http::{Bearer, ClientError, Problem},
     tls::Tls,
 };
+use symphony_client::WebClient;
+use symphony_model::preview::SitePreview;
 use symphony_routes::access;
 use symphony_service::preview_events::{self, ProgressSender};
 

@@ -7,11 +7,11 @@ use axum::{
     extract::{Query, State},
 };
 use serde::Deserialize;
+use symphony_adapters::http::Problem;
 use symphony_model::{
     api::{TraceResponse, TraceStep, TraceStepKind, receipt::time_warning},
     records::{Trace, TracedFile, TracedMessage},
 };
-use symphony_protocols::http::Problem;
 use symphony_service::{Routes, openapi::Operation};
 use symphony_store::Store;
 

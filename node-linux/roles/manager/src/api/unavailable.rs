@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use symphony_protocols::http::Problem;
+use symphony_adapters::http::Problem;
 
 /// `Retry-After` of the response.
 const RETRY_AFTER: Duration = Duration::from_secs(1);

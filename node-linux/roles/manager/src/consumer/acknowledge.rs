@@ -6,7 +6,7 @@ use std::{future::Future, time::Duration};
 
 use futures_util::{StreamExt as _, stream};
 use metrics::counter;
-use symphony_protocols::broker::{BrokerError, Delivery};
+use symphony_adapters::broker::{BrokerError, Delivery};
 use tokio::time::timeout;
 
 use crate::dead_letters::DeadLetters;

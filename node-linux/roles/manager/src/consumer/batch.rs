@@ -1,8 +1,8 @@
 //! Collects the messages of the queue into batches.
 
 use futures_util::FutureExt as _;
+use symphony_adapters::broker::{Consumer, Delivery};
 use symphony_model::{api::ItemsRequest, item::weight::Weight, run::RunMessage};
-use symphony_protocols::broker::{Consumer, Delivery};
 
 use super::entry::{Content, Entry};
 

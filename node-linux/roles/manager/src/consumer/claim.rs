@@ -11,11 +11,11 @@ use std::{
     time::Duration,
 };
 
-use symphony_faults::stages::SOURCE_TIMEOUT;
-use symphony_protocols::{
+use symphony_adapters::{
     broker::server::{Occupancy, QueueServer},
     http::Health,
 };
+use symphony_faults::stages::SOURCE_TIMEOUT;
 use symphony_store::Store;
 use tokio::{
     sync::watch,

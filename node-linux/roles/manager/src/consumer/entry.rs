@@ -2,15 +2,15 @@
 
 use serde::Deserialize;
 use serde_json::value::{RawValue, to_raw_value};
+use symphony_adapters::{
+    broker::{Delivery, Message},
+    unix_time::now_ms,
+};
 use symphony_model::{
     change::reading::ItemReading,
     item::{Item, json::check_integers},
     letter_code::LetterCode,
     run::RunMessage,
-};
-use symphony_protocols::{
-    broker::{Delivery, Message},
-    unix_time::now_ms,
 };
 use symphony_service::format::unknown::Parsed;
 use tokio::time::Instant;

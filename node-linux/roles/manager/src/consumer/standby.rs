@@ -9,7 +9,7 @@
 
 use std::{mem::discriminant, time::Duration};
 
-use symphony_protocols::{
+use symphony_adapters::{
     backoff::Backoff,
     broker::{
         BrokerError,

@@ -7,8 +7,8 @@ mod runs;
 use std::{sync::Arc, time::Duration};
 
 use futures_util::FutureExt as _;
+use symphony_adapters::{broker::Message, http::Health};
 use symphony_model::item::Item;
-use symphony_protocols::{broker::Message, http::Health};
 use symphony_store::Store;
 use symphony_test_support::{PATIENCE, eventually};
 use tokio::{task::JoinHandle, time::sleep};

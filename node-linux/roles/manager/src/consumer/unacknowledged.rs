@@ -2,8 +2,8 @@
 
 use std::collections::{HashSet, VecDeque};
 
+use symphony_adapters::broker::Delivery;
 use symphony_model::run::{RunBatch, RunMessage};
-use symphony_protocols::broker::Delivery;
 use tokio::time::Instant;
 
 use super::entry::Entry;

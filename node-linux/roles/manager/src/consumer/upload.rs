@@ -12,6 +12,10 @@ use std::{
 use futures_util::{StreamExt as _, stream};
 use serde::Serialize;
 use serde_json::value::RawValue;
+use symphony_adapters::{
+    backoff::Backoff,
+    http::{ClientError, Dependency},
+};
 use symphony_client::WebClient;
 use symphony_faults::batches::{AfterFailure, BatchLimit};
 use symphony_model::{
@@ -20,10 +24,6 @@ use symphony_model::{
     letter_code::LetterCode,
     records::{Leader, Outcome},
     run::{RunBatch, RunMessage},
-};
-use symphony_protocols::{
-    backoff::Backoff,
-    http::{ClientError, Dependency},
 };
 use tokio::{
     sync::watch,

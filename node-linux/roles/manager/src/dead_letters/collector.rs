@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use symphony_protocols::{
+use symphony_adapters::{
     backoff::Backoff,
     broker::{
         BrokerError, DeadLetter,

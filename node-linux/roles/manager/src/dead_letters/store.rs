@@ -12,8 +12,8 @@ use std::{
     time::Duration,
 };
 
+use symphony_adapters::broker::{Broker, BrokerError, DeadLetter, Delivery, Depth, Message, server::QueueServer};
 use symphony_model::api::{DeadLetterInfo, DeadList};
-use symphony_protocols::broker::{Broker, BrokerError, DeadLetter, Delivery, Depth, Message, server::QueueServer};
 use symphony_store::{DatabaseError, LetterFilter, LetterReason, NewLetter, Store, StoredLetter};
 use thiserror::Error;
 use tokio::{

@@ -10,17 +10,17 @@ use std::{collections::VecDeque, time::Duration};
 
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
+use symphony_adapters::{
+    backoff::Backoff,
+    smtp::{MailError, OutgoingMail},
+    tls::Tls,
+};
 use symphony_faults::{Outlet, StoredDestinations, wording};
 use symphony_model::{
     alert::{Destination, Message, Notice, Recipients},
     records::MailText,
 };
 use symphony_notify::webhook::{WebhookClient, WebhookError};
-use symphony_protocols::{
-    backoff::Backoff,
-    smtp::{MailError, OutgoingMail},
-    tls::Tls,
-};
 use tokio::time::Instant;
 
 use super::{FaultWatch, Route};

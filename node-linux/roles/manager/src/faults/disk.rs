@@ -12,9 +12,9 @@ use std::{
     time::Duration,
 };
 
+use symphony_adapters::unix_time::now_ms;
 use symphony_config::Config;
 use symphony_faults::{Fault, Subject, observe_every};
-use symphony_protocols::unix_time::now_ms;
 use tokio::{sync::watch, task::spawn_blocking, time::sleep};
 use tokio_util::sync::CancellationToken;
 

@@ -8,13 +8,13 @@
 //! The first 20 causes get a fault each, and all further ones share one.
 
 use sha2::{Digest as _, Sha256};
+use symphony_adapters::unix_time::now_ms;
 use symphony_faults::{
     Fault, FirstLetter, Subject,
     stages::{SOURCE_TIMEOUT, within},
 };
 use symphony_model::letter_code::LetterCode;
 use symphony_notify::many;
-use symphony_protocols::unix_time::now_ms;
 use symphony_store::LetterReason;
 
 use crate::dead_letters::{LetterStore, LettersVersion};
@@ -118,8 +118,8 @@ fn id_from_words(reason: &str) -> String {
 mod tests {
     use std::sync::Arc;
 
+    use symphony_adapters::broker::{self, Message};
     use symphony_model::item::Item;
-    use symphony_protocols::broker::{self, Message};
     use symphony_store::Store;
 
     use super::*;

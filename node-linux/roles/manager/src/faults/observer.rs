@@ -7,13 +7,13 @@ use std::{
 
 use futures_util::future::join_all;
 use serde::de::DeserializeOwned;
+use symphony_adapters::{http::Health, tls::Expiry, unix_time::now_ms};
 use symphony_client::WebClient;
 use symphony_config::Config;
 use symphony_faults::{
     ClusterHealth, DATABASE, Fault, Findings, LeaderHistory, Observation, Subject, observe_every,
     stages::{SOURCE_TIMEOUT, within},
 };
-use symphony_protocols::{http::Health, tls::Expiry, unix_time::now_ms};
 use symphony_service::listen::CERTIFICATE;
 use symphony_store::Rollback;
 use tokio::time::{Instant, sleep, timeout};

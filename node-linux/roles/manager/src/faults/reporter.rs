@@ -1,5 +1,6 @@
 //! Runs the [`Reporter`] of this manager, with its receivers, the web nodes, the database and the state file.
 
+use symphony_adapters::unix_time::now_ms;
 use symphony_client::WebClient;
 use symphony_config::Config;
 use symphony_faults::{
@@ -7,7 +8,6 @@ use symphony_faults::{
     stages::{SOURCE_TIMEOUT, within},
 };
 use symphony_model::alert::Notice;
-use symphony_protocols::unix_time::now_ms;
 use symphony_routes::access::random_secret;
 use tokio_util::sync::CancellationToken;
 

@@ -3,11 +3,11 @@
 //! Read as milliseconds, a time such as 1,800,000,000 lies in January 1970. The fault lasts while the database has such
 //! an item from the last 24 hours. After each search, 12 observations are skipped, which is a minute by default.
 
+use symphony_adapters::unix_time::now_ms;
 use symphony_faults::{
     Fault, Subject,
     stages::{SOURCE_TIMEOUT, within},
 };
-use symphony_protocols::unix_time::now_ms;
 use symphony_store::Store;
 use tokio::sync::watch;
 

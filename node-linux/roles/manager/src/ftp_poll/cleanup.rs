@@ -14,14 +14,14 @@ use std::{
 };
 
 use metrics::counter;
+use symphony_adapters::{
+    backoff::Backoff,
+    ftp::{FtpClient, FtpError, RemoteFile},
+};
 use symphony_config::RetentionSettings;
 use symphony_model::{
     clock::ClockLog,
     records::{FileState, LedgerEntry, Retention, StoredFile, Token},
-};
-use symphony_protocols::{
-    backoff::Backoff,
-    ftp::{FtpClient, FtpError, RemoteFile},
 };
 use symphony_store::{DatabaseError, Store};
 

@@ -1,8 +1,8 @@
 //! Downloads the new files of a listing one by one, and uploads each to the leader. Decides what follows if that fails.
 
 use metrics::counter;
+use symphony_adapters::ftp::{FtpClient, FtpError, RemoteFile};
 use symphony_notify::wording;
-use symphony_protocols::ftp::{FtpClient, FtpError, RemoteFile};
 use symphony_store::DatabaseError;
 use tokio::time::{Instant, timeout};
 

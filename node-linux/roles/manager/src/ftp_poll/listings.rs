@@ -14,8 +14,8 @@ use std::{
     time::Duration,
 };
 
+use symphony_adapters::{backoff::Backoff, ftp::RemoteFile};
 use symphony_model::records::FileState;
-use symphony_protocols::{backoff::Backoff, ftp::RemoteFile};
 use tokio::time::Instant;
 
 use super::{file_state, report};

@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use symphony_protocols::ftp::{FtpClient, FtpError, RemoteFile, RemoteFolder};
+use symphony_adapters::ftp::{FtpClient, FtpError, RemoteFile, RemoteFolder};
 
 use super::selection::FileSelection;
 

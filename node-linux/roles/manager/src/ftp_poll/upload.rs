@@ -1,9 +1,9 @@
 //! Uploads one file to the leader, whether it comes from the FTP server or from a URL.
 
 use sha2::{Digest as _, Sha256};
+use symphony_adapters::{http::ClientError, task};
 use symphony_client::WebClient;
 use symphony_model::records::{FileState, Token};
-use symphony_protocols::{http::ClientError, task};
 
 use super::TransferError;
 use crate::known_leader::KnownLeader;

@@ -7,10 +7,10 @@ use std::{
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use symphony_model::item::Item;
-use symphony_protocols::broker::{
+use symphony_adapters::broker::{
     Broker, BrokerError, BrokerFuture, Consumer, DeadLetter, Delivery, Depth, Message, Settle,
 };
+use symphony_model::item::Item;
 use tokio::sync::Notify;
 
 /// The broker. Clones share their state.

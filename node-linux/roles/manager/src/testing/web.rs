@@ -13,13 +13,13 @@ use axum::{
     response::{IntoResponse as _, Response},
     routing::{get, post},
 };
+use symphony_adapters::http::{Health, Problem, health::Report};
 use symphony_faults::STORAGE;
 use symphony_model::{
     api::{FileResponse, ItemResult, ItemsRequest, ItemsResponse, LeaderInfo, TERM_HEADER},
     records::{Leader, Outcome, Token},
     run::{RunBatch, RunMessage, RunResponse},
 };
-use symphony_protocols::http::{Health, Problem, health::Report};
 use tokio::{net::TcpListener, time::sleep};
 use tokio_util::task::AbortOnDropHandle;
 

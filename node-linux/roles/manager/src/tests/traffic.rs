@@ -89,7 +89,7 @@ async fn the_proxy_fetches_for_the_user_and_says_when_it_cannot() {
 
 #[tokio::test]
 async fn answers_that_do_not_end_keep_nobody_from_the_leader() {
-    symphony_protocols::descriptors::raise_limit();
+    symphony_adapters::descriptors::raise_limit();
     let running = RunningManager::start(With { route: config::RouteMode::Proxy, ..With::default() }).await;
     let endless = || async {
         let first = stream::iter([Ok::<_, io::Error>("x")]);

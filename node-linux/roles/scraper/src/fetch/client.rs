@@ -24,10 +24,10 @@ use reqwest::{
         LOCATION, RETRY_AFTER,
     },
 };
+use symphony_adapters::{backoff::Backoff, tls::Tls, unix_time::now_ms};
 use symphony_config as config;
 use symphony_config::Site;
 use symphony_model::secret::Redacted;
-use symphony_protocols::{backoff::Backoff, tls::Tls, unix_time::now_ms};
 use url::Url;
 
 pub(crate) use self::cookies::Cookies;

@@ -8,7 +8,7 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-use symphony_protocols::unix_time::now_ms;
+use symphony_adapters::unix_time::now_ms;
 use url::Url;
 
 use super::{

@@ -8,8 +8,8 @@ use std::{
     sync::Arc,
 };
 
+use symphony_adapters::{task, unix_time::now_ms};
 use symphony_model::secret::Redacted;
-use symphony_protocols::{task, unix_time::now_ms};
 use url::Url;
 
 use self::prices::DropCheck;

@@ -13,15 +13,15 @@ use axum::{
     routing::post,
 };
 use serde_json::Value;
+use symphony_adapters::{
+    http::{Bearer, Problem},
+    tls::Tls,
+};
 use symphony_config::Site;
 use symphony_model::{
     preview::{PREVIEW_EVENTS_PATH, SITE_PREVIEW_PATH, SitePreview},
     reach::Reach,
     work::Orders,
-};
-use symphony_protocols::{
-    http::{Bearer, Problem},
-    tls::Tls,
 };
 use symphony_service::{
     format::request::JsonBody,

@@ -3,8 +3,8 @@
 use std::{collections::VecDeque, time::Duration};
 
 use axum::{Json, Router, routing::get};
+use symphony_adapters::{http::Health, task};
 use symphony_model::pipeline::{PipelineReport, Stage, StageName};
-use symphony_protocols::{http::Health, task};
 use tokio::{sync::watch, time::interval};
 
 use crate::{Progress, Totals};

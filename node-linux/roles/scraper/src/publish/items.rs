@@ -11,12 +11,12 @@ use std::{
 use bytes::Bytes;
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use serde::Serialize;
-use symphony_model::{change::reading::ItemReading, item::Item, secret::Redacted};
-use symphony_protocols::{
+use symphony_adapters::{
     backoff::Backoff,
     broker::{Broker, BrokerError, Message},
     unix_time::now_ms,
 };
+use symphony_model::{change::reading::ItemReading, item::Item, secret::Redacted};
 use tokio::{io, sync::mpsc, time::timeout};
 use tokio_util::sync::CancellationToken;
 

@@ -16,6 +16,7 @@ use axum::{
     routing::get,
 };
 use serde::Deserialize;
+use symphony_adapters::{broker::Broker, http::Problem, task};
 use symphony_config::Site;
 use symphony_model::{
     api::{
@@ -24,7 +25,6 @@ use symphony_model::{
     },
     definition::file_name,
 };
-use symphony_protocols::{broker::Broker, http::Problem, task};
 use symphony_service::format::request::JsonBody;
 use tokio::sync::Mutex;
 

@@ -11,12 +11,12 @@ use std::{
 
 use bytes::Bytes;
 use futures_util::future::try_join_all;
-use symphony_config::Site;
-use symphony_model::{change::reading::ItemReading, item::Item};
-use symphony_protocols::{
+use symphony_adapters::{
     broker::{Broker, BrokerError, Message},
     task,
 };
+use symphony_config::Site;
+use symphony_model::{change::reading::ItemReading, item::Item};
 use thiserror::Error;
 
 use super::items::{BATCH_LEN_MAX, body};

@@ -8,12 +8,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::try_join_all;
-use symphony_model::run::{RunFinding, RunMessage, RunResult};
-use symphony_protocols::{
+use symphony_adapters::{
     backoff::Backoff,
     broker::{Broker, BrokerError, Message},
     unix_time::now_ms,
 };
+use symphony_model::run::{RunFinding, RunMessage, RunResult};
 use tokio::{
     sync::OnceCell,
     time::{sleep, timeout},

@@ -9,7 +9,7 @@ use std::{
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
-use symphony_protocols::{backoff::Backoff, task};
+use symphony_adapters::{backoff::Backoff, task};
 use thiserror::Error;
 use time::{OffsetDateTime, macros::format_description};
 use tokio::{

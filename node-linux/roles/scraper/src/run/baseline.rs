@@ -36,12 +36,12 @@ use std::{
     time::Duration,
 };
 
+use symphony_adapters::{backoff::Backoff, task};
 use symphony_model::{
     clock::is_ahead,
     item::Item,
     work::{BODY_SIZE_MAX, BaselinePage, IDS_MAX, SiteRef, WorkAnswer, WorkRequest},
 };
-use symphony_protocols::{backoff::Backoff, task};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{SiteRunner, begin::Opened};
@@ -354,7 +354,7 @@ impl Baseline<'_> {
             refused: None,
             // This run has not seen the item yet. So the time must be earlier than this machine's clock, even if the
             // database's clock is ahead: `Ledger::forget` takes only an earlier time for "not seen".
-            seen_at_ms: now_ms.min(symphony_protocols::unix_time::now_ms() - 1),
+            seen_at_ms: now_ms.min(symphony_adapters::unix_time::now_ms() - 1),
             gone: false,
             sighting: None,
         }

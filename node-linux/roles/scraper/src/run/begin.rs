@@ -2,8 +2,8 @@
 
 use std::{io, sync::Arc};
 
+use symphony_adapters::{task, unix_time::now_ms};
 use symphony_model::work::Routine;
-use symphony_protocols::{task, unix_time::now_ms};
 
 use super::{SiteRunner, baseline::Compared};
 use crate::{

@@ -2,8 +2,8 @@
 
 use std::{io, time::Instant};
 
+use symphony_adapters::unix_time::now_ms;
 use symphony_model::run::RunResult;
-use symphony_protocols::unix_time::now_ms;
 use time::OffsetDateTime;
 
 use super::{SiteRunner, scrape::Crawled};

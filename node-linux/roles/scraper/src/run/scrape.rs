@@ -7,8 +7,8 @@ use std::{
     sync::Arc,
 };
 
+use symphony_adapters::{task, unix_time::now_ms};
 use symphony_model::run::{UnreadPage, product::ProductResult};
-use symphony_protocols::{task, unix_time::now_ms};
 use tokio::sync::mpsc;
 
 use super::{SiteRunner, begin::Opened, product::ProductCheck};

@@ -7,12 +7,12 @@ use std::{
     time::Duration,
 };
 
+use symphony_adapters::task;
 use symphony_config::{Site, is_public_without_fields};
 use symphony_model::{
     reach::Reach,
     work::{Grant, KnownSite, Orders, SiteRef},
 };
-use symphony_protocols::task;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 

@@ -11,13 +11,13 @@
 use std::{collections::HashMap, fs, time::Duration};
 
 use futures_util::future::BoxFuture;
+use symphony_adapters::broker::request::AskError;
 use symphony_config::{Scraper, Site};
 use symphony_model::{
     definition::Source,
     lease::LEASE_MS,
     work::{Ended, KnownSite, Orders, Poll, WorkAnswer, WorkRequest},
 };
-use symphony_protocols::broker::request::AskError;
 use tokio::time::{Instant, sleep_until};
 
 use super::slots::{Slot, Slots, millis};
@@ -303,7 +303,7 @@ mod tests {
     async fn a_scraper_that_has_stood_still_for_a_lease_waits_for_the_leader() {
         let folder = tempfile::tempdir().unwrap();
         let url = format!("sqlite:{}/queue.db", folder.path().display());
-        let leader = Leader::Queue(symphony_protocols::broker::open(&url, "items").await.unwrap());
+        let leader = Leader::Queue(symphony_adapters::broker::open(&url, "items").await.unwrap());
         let poller = &mut Poller::new(leader, None, &Scraper::default(), false);
         let silence = || Err(AskError::Unanswered(String::new()));
         let response = || Ok(WorkAnswer::Sites(Vec::new()));

@@ -7,12 +7,12 @@
 
 use std::time::Duration;
 
-use symphony_model::api::published::PAGE_LEN_MAX;
-use symphony_protocols::{
+use symphony_adapters::{
     backoff::Backoff,
     broker::{BrokerError, server::QueueServer},
     task,
 };
+use symphony_model::api::published::PAGE_LEN_MAX;
 use tokio::time::{sleep, timeout};
 
 use crate::{

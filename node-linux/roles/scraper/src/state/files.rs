@@ -10,7 +10,7 @@ use std::{
     sync::Arc,
 };
 
-use symphony_protocols::task;
+use symphony_adapters::task;
 
 use super::spool::BUFFER_SIZE;
 

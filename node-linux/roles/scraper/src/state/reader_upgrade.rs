@@ -20,11 +20,11 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
+use symphony_adapters::unix_time::now_ms;
 use symphony_model::{
     change::reading::{Cause, PAGE_READER},
     item::Item,
 };
-use symphony_protocols::unix_time::now_ms;
 
 use super::{
     files,

@@ -12,8 +12,8 @@ use axum::{
     routing::get,
 };
 use serde::Deserialize;
+use symphony_adapters::{http::Problem, task};
 use symphony_model::api::{TraceResponse, TraceStep, TraceStepKind};
-use symphony_protocols::{http::Problem, task};
 
 use super::{
     folder::{self, API_SITES},

@@ -10,8 +10,8 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use futures_util::StreamExt;
+use symphony_adapters::http::Problem;
 use symphony_model::{api::TERM_HEADER, records::Token};
-use symphony_protocols::http::Problem;
 use symphony_service::{format, openapi::Operation};
 
 use crate::{WebState, leadership::Leadership};

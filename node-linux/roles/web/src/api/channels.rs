@@ -8,9 +8,9 @@ use axum::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use symphony_adapters::http::Problem;
 use symphony_config::Mistake;
 use symphony_model::alert::{Destination, UsualChannel, destination};
-use symphony_protocols::http::Problem;
 use symphony_routes::problem::read_failed;
 use symphony_service::{
     Routes,

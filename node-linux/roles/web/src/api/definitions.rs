@@ -10,6 +10,10 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use serde_json::json;
+use symphony_adapters::{
+    http::{BodyLimit, Problem},
+    task,
+};
 use symphony_config::definition::{checked, hide_secrets};
 use symphony_model::{
     definition::{
@@ -18,10 +22,6 @@ use symphony_model::{
     },
     records::Page,
     secret::PLACEHOLDER,
-};
-use symphony_protocols::{
-    http::{BodyLimit, Problem},
-    task,
 };
 use symphony_routes::{paging::link_to_next, previews::SETTINGS_SIZE_MAX, problem::read_failed};
 use symphony_service::{

@@ -1,8 +1,8 @@
 //! HTTP responses for errors of the database.
 
 use axum::http::StatusCode;
+use symphony_adapters::http::Problem;
 use symphony_model::{api::LeaderInfo, records::Token};
-use symphony_protocols::http::Problem;
 use symphony_routes::problem::unavailable;
 use symphony_store::DatabaseError;
 

@@ -1,8 +1,8 @@
 //! `POST /v1/fault-mails`: lets one of several managers send each mail about a fault.
 
 use axum::{Json, Router, extract::State, routing::post};
+use symphony_adapters::http::{Bearer, require_token};
 use symphony_faults::{CLAIMS_PATH, MailClaim, MailClaims, MailGrant};
-use symphony_protocols::http::{Bearer, require_token};
 use symphony_service::{
     Routes,
     format::request::JsonBody,

@@ -13,6 +13,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use serde::Deserialize;
+use symphony_adapters::http::{BodyLimit, Problem};
 use symphony_config::{FileMails, Mail};
 use symphony_faults::WriteKind;
 use symphony_model::{
@@ -21,7 +22,6 @@ use symphony_model::{
     run::is_report,
 };
 use symphony_notify::wording;
-use symphony_protocols::http::{BodyLimit, Problem};
 use symphony_routes::{paging::link_to_next, problem::read_failed};
 use symphony_service::{
     Routes,

@@ -3,7 +3,7 @@
 use axum::{extract::State, http::StatusCode};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use symphony_protocols::http::Problem;
+use symphony_adapters::http::Problem;
 use symphony_service::{
     Routes,
     format::request::JsonBody,

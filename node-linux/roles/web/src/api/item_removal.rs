@@ -6,8 +6,8 @@ use axum::{
 };
 use schemars::JsonSchema;
 use serde::Deserialize;
+use symphony_adapters::http::Problem;
 use symphony_model::update::Removal;
-use symphony_protocols::http::Problem;
 use symphony_service::{
     Routes,
     openapi::{HttpMethod, Operation},

@@ -18,6 +18,10 @@ use axum::{
     http::StatusCode,
     response::{IntoResponse as _, Response},
 };
+use symphony_adapters::{
+    http::{BodyLimit, Problem},
+    task,
+};
 use symphony_faults::WriteKind;
 use symphony_model::{
     api::{
@@ -26,10 +30,6 @@ use symphony_model::{
     },
     change::reading::ItemBatch,
     records::{Outcome, Token},
-};
-use symphony_protocols::{
-    http::{BodyLimit, Problem},
-    task,
 };
 use symphony_service::{
     Routes,

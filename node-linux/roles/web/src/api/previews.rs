@@ -10,6 +10,7 @@ use axum::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::Value;
+use symphony_adapters::{http::Problem, task};
 use symphony_config::{AlertSettings, definition::checked};
 use symphony_feed::Scope;
 use symphony_model::{
@@ -21,7 +22,6 @@ use symphony_model::{
 };
 use symphony_notify::dry_run;
 use symphony_prices::lists::{FeedMemory, LastList, ListReport};
-use symphony_protocols::{http::Problem, task};
 use symphony_routes::problem::read_failed;
 use symphony_service::{
     Routes,

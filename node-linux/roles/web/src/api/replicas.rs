@@ -1,8 +1,8 @@
 //! `POST /v1/check-ins`: managers report to the leader. `DELETE /v1/lost-replicas`: the owner goes on with fewer.
 
 use axum::{Json, extract::State, handler::Handler as _, http::StatusCode};
+use symphony_adapters::http::{BodyLimit, Problem};
 use symphony_faults::replicas::{CHECK_IN_PATH, CheckIn, ReplicaRole};
-use symphony_protocols::http::{BodyLimit, Problem};
 use symphony_service::{
     Routes,
     format::request::JsonBody,

@@ -1,12 +1,12 @@
 //! `POST /v1/runs`: the start of a run, the items that are gone, and its result. `POST /v1/runs/batch` takes several.
 
 use axum::{Json, extract::State};
+use symphony_adapters::http::Problem;
 use symphony_faults::WriteKind;
 use symphony_model::{
     records::Token,
     run::{RunBatch, RunMessage, RunResponse},
 };
-use symphony_protocols::http::Problem;
 use symphony_service::{
     Routes,
     format::request::JsonBody,

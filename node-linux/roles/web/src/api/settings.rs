@@ -10,9 +10,9 @@ use axum::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use symphony_adapters::http::Problem;
 use symphony_config::Mistake;
 use symphony_notify::preferences::{General, MailServer};
-use symphony_protocols::http::Problem;
 use symphony_routes::{
     access::{self, TOKEN_PREFIX},
     problem::read_failed,

@@ -7,8 +7,8 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use serde::Serialize;
+use symphony_adapters::http::health::Readiness;
 use symphony_model::records::Counts;
-use symphony_protocols::http::health::Readiness;
 use symphony_routes::access::has_proof;
 use symphony_service::{Routes, openapi::Operation};
 

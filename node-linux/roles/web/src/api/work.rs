@@ -3,13 +3,13 @@
 use std::collections::HashMap;
 
 use axum::{Json, extract::State, handler::Handler as _};
+use symphony_adapters::http::{BodyLimit, Problem};
 use symphony_faults::replicas::ReplicaRole;
 use symphony_model::{
     item::Item,
     records::Token,
     work::{BODY_SIZE_MAX, BaselineCursor, IDS_MAX, KnownSite, SiteRef, WorkAnswer, WorkRequest},
 };
-use symphony_protocols::http::{BodyLimit, Problem};
 use symphony_service::{
     Routes,
     format::request::JsonBody,

@@ -4,11 +4,11 @@
 
 use std::time::Duration;
 
-use symphony_faults::{DATABASE, FENCE, STORAGE};
-use symphony_protocols::{
+use symphony_adapters::{
     http::{Dependency, Health, health::DependencyStatus},
     unix_time::now_ms,
 };
+use symphony_faults::{DATABASE, FENCE, STORAGE};
 use symphony_store::Store;
 use tokio::time::{Instant, timeout};
 

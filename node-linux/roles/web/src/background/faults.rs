@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use symphony_adapters::{http::ClientError, unix_time::now_ms};
 use symphony_cluster::operate::Cluster;
 use symphony_faults::{
     ClusterHealth, FAULTS_PATH, Fault, FaultList, MailedFault, Observation, Subject, WebIo, WebWatch, observe_every,
@@ -13,7 +14,6 @@ use symphony_model::{
     alert::{Notice, Recipients},
     records::Token,
 };
-use symphony_protocols::{http::ClientError, unix_time::now_ms};
 use symphony_store::DatabaseError;
 use tokio::time::{Instant, sleep};
 

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use symphony_protocols::{driver::Commander, tls};
+use symphony_adapters::{driver::Commander, tls};
 use symphony_service::own_client;
 use tokio::time::{Instant, sleep};
 
@@ -68,10 +68,10 @@ async fn wait_for_response(client: &reqwest::Client, url: &str, timing: Timing) 
 mod tests {
     use std::{collections::BTreeMap, net::SocketAddr};
 
-    use symphony_protocols::{
+    use symphony_adapters::{
         driver::Driver,
         http::{Health, operations, serve},
-        state_file::Store,
+        store::Store,
         udp,
     };
     use symphony_raft::{ClusterId, Command, Config, Key, KeyRing, Member, NodeId, Timing as ElectionTiming};

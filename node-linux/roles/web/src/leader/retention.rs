@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use metrics::{counter, gauge};
+use symphony_adapters::unix_time::now_ms;
 use symphony_model::records::{Deleted, Expired, Token};
-use symphony_protocols::unix_time::now_ms;
 use symphony_routes::gauge::as_gauge;
 use symphony_store::{DatabaseError, FetchedFile};
 use tokio::time::{Instant, sleep};

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use symphony_adapters::backoff::Backoff;
 use symphony_client::WebClient;
 use symphony_model::api::LeaderInfo;
-use symphony_protocols::backoff::Backoff;
 use tokio::time::sleep;
 use tracing::{info, warn};
 

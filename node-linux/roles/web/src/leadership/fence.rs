@@ -3,13 +3,13 @@
 use std::{ops::RangeInclusive, time::Duration};
 
 use async_trait::async_trait;
+use symphony_adapters::http::health::DependencyStatus;
 use symphony_client::WebClient;
 use symphony_cluster::operate::{Cluster, LeaderChange, ReasonCode};
 use symphony_config::LeaderMails;
 use symphony_faults::FENCE;
 use symphony_model::records::Leader;
 use symphony_notify::wording;
-use symphony_protocols::http::health::DependencyStatus;
 use symphony_store::{DatabaseError, Holder, Store};
 use tokio::{sync::watch, time::timeout};
 

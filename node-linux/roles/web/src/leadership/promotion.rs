@@ -2,11 +2,11 @@
 
 use std::{future::pending, time::Duration};
 
+use symphony_adapters::{backoff::Backoff, driver::Status, http::Dependency, task};
 use symphony_model::{
     api::LeaderInfo,
     records::{Leader, Token},
 };
-use symphony_protocols::{backoff::Backoff, driver::Status, http::Dependency, task};
 use symphony_store::{DatabaseError, Holder};
 use tokio::{
     sync::{mpsc, watch},

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use symphony_protocols::{
+use symphony_adapters::{
     driver::Status,
     lease::{BootTime, Lease},
 };

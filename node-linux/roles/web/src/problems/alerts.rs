@@ -2,9 +2,9 @@
 
 use std::{collections::HashSet, time::Duration};
 
+use symphony_adapters::smtp::OauthFault;
 use symphony_model::definition::{Definition, Kind, State};
 use symphony_notify::{encoded, many, preferences::MailServer};
-use symphony_protocols::smtp::OauthFault;
 use symphony_routes::access::disclosure::MAIL_SERVER_FAILS;
 use symphony_store::{DatabaseError, Store, StuckNotices};
 

@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 use axum::{Extension, Json, Router, extract::State, routing::get};
 use maud::{Markup, html};
 use serde_json::Value;
-use symphony_protocols::http::problem;
+use symphony_adapters::http::problem;
 use symphony_service::openapi::{elements, members};
 
 use super::{

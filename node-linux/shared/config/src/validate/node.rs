@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, net::SocketAddr, time::Duration};
 
-use symphony_protocols::address_lifetime::REMOVAL_DELAY_MAX;
+use symphony_adapters::address_lifetime::REMOVAL_DELAY_MAX;
 
 use super::{Check, Path, Role, text};
 use crate::{MemberKind, section::Node};

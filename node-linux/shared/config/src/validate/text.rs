@@ -1,7 +1,7 @@
 //! Checks URLs and addresses.
 
+use symphony_adapters::sql::PostgresUrl;
 use symphony_model::secret::with_password_advice;
-use symphony_protocols::sql::PostgresUrl;
 use url::Url;
 
 /// Checks a URL with one of `schemes` and a host, or one of `path_schemes` and a path. Error messages do not contain

@@ -38,7 +38,7 @@ impl Domain {
                 _ => StatusCode::NOT_FOUND.into_response(),
             }
         });
-        symphony_protocols::task::spawn(async { axum::serve(listener, router).await });
+        symphony_adapters::task::spawn(async { axum::serve(listener, router).await });
         Self { host, requests }
     }
 

@@ -15,9 +15,9 @@ use axum::{
     response::Response,
 };
 use serde::{Serialize, de::DeserializeOwned};
+use symphony_adapters::http::health::Report;
 use symphony_faults::{FAULTS_PATH, FaultList, Subject};
 use symphony_model::pipeline::{PipelineReport, StageName, StageState};
-use symphony_protocols::http::health::Report;
 
 /// Replaces the error of a mail server, which may quote recipients and the account.
 pub const MAIL_SERVER_FAILS: &str = "The mail server cannot be reached, or answers with an error.";

@@ -12,12 +12,12 @@ use axum::{
     response::{Html, IntoResponse as _, Response},
 };
 use maud::{DOCTYPE, Markup, PreEscaped, html};
-use symphony_faults::{DATABASE, Subject, stages::DATABASE_ADVICE};
-use symphony_protocols::http::{
+use symphony_adapters::http::{
     Bearer, Health, Problem,
     problem::{self, from_plain},
     server::REQUEST_TIMEOUT,
 };
+use symphony_faults::{DATABASE, Subject, stages::DATABASE_ADVICE};
 use tokio::time::timeout;
 
 use super::{disclosure::Reader, is_page, random_secret};

@@ -12,7 +12,7 @@ use argon2::{
     password_hash::{PasswordHasher as _, PasswordVerifier as _, phc::PasswordHash},
 };
 use axum::http::StatusCode;
-use symphony_protocols::{http::Problem, task};
+use symphony_adapters::{http::Problem, task};
 use symphony_store::Store;
 use tokio::{sync::Mutex, time::Instant};
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use axum::http::{HeaderMap, header};
 use maud::{Markup, html};
-use symphony_protocols::{http::Bearer, unix_time::now_ms};
+use symphony_adapters::{http::Bearer, unix_time::now_ms};
 
 /// The name of the session's cookie, up to its value.
 pub const COOKIE_PREFIX: &str = "symphony_session=";

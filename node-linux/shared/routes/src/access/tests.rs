@@ -6,9 +6,9 @@ use axum::{
     routing::{any, get},
 };
 use serde_json::Value;
+use symphony_adapters::http::{health::Report, operations, problem};
 use symphony_faults::{DATABASE, FAULTS_PATH, Fault, FaultList, Subject};
 use symphony_model::pipeline::{PipelineReport, Stage, StageName};
-use symphony_protocols::http::{health::Report, operations, problem};
 use symphony_service::listen::starting_routes;
 use tower_service::Service as _;
 

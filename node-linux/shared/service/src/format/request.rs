@@ -6,8 +6,8 @@ use axum::{
     http::{HeaderMap, StatusCode},
 };
 use serde::de::DeserializeOwned;
+use symphony_adapters::http::{BodyLimit, Problem};
 use symphony_model::api::{FORMAT, FORMAT_HEADER};
-use symphony_protocols::http::{BodyLimit, Problem};
 
 use super::{LaterFormat, unknown::Parsed};
 

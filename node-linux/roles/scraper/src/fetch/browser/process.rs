@@ -12,7 +12,7 @@ use std::{
 };
 
 use rustix::process::{Pid, Signal, geteuid, kill_process_group};
-use symphony_protocols::task;
+use symphony_adapters::task;
 use tokio::{
     process::{Child, Command},
     time::sleep,

@@ -6,7 +6,7 @@ use std::{
 };
 
 use reqwest::{Client, ClientBuilder, Proxy, redirect};
-use symphony_protocols::tls::Tls;
+use symphony_adapters::tls::Tls;
 
 use super::{AGENT, REQUEST_TIMEOUT};
 use crate::{

@@ -3,7 +3,7 @@
 use std::{error::Error, io};
 
 use rustls::{AlertDescription, CertificateError, Error as TlsError};
-use symphony_protocols::tls::Refusal;
+use symphony_adapters::tls::Refusal;
 
 const UNKNOWN_ISSUER: &str = "the site's certificate leads to no trusted authority; if a browser opens the site, it \
     probably omits its intermediate certificate: tell its owner, or add the issuer's certificate to the file of tls.ca; \

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use symphony_protocols::task;
+use symphony_adapters::task;
 use tokio::sync::SemaphorePermit;
 use url::Url;
 

@@ -1,7 +1,7 @@
 //! The requests to the leader that only the check of a tracked product makes.
 
+use symphony_adapters::backoff::Backoff;
 use symphony_model::work::{WorkAnswer, WorkRequest};
-use symphony_protocols::backoff::Backoff;
 use tokio::time::{sleep, timeout};
 
 use super::{BACKOFF_FIRST, BACKOFF_LONGEST, Baseline, RESPONSE_TIMEOUT, START_AGAIN_AFTER};

@@ -9,8 +9,8 @@ use axum::{
 use bytes::{Buf as _, Bytes};
 use futures_util::{Stream, stream};
 use serde::Deserialize;
+use symphony_adapters::{direction::is_mark, http::Problem};
 use symphony_model::records::StoredFile;
-use symphony_protocols::{direction::is_mark, http::Problem};
 use symphony_routes::{access, problem::read_failed};
 use symphony_store::{DatabaseError, Store};
 use tokio::sync::{Semaphore, SemaphorePermit};

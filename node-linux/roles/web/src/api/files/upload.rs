@@ -8,11 +8,11 @@ use axum::{
     http::StatusCode,
 };
 use sha2::{Digest, Sha256};
-use symphony_model::records::NewFile;
-use symphony_protocols::{
+use symphony_adapters::{
     http::{BodyLimit, Problem},
     task,
 };
+use symphony_model::records::NewFile;
 use symphony_service::format::unknown;
 
 use super::{BODY_SIZE_MAX, CONTENT_SIZE_MAX};

@@ -7,8 +7,8 @@
 use std::time::Duration;
 
 use axum::http::{HeaderMap, header};
+use symphony_adapters::http::Problem;
 use symphony_model::item::weight::Weight;
-use symphony_protocols::http::Problem;
 use symphony_store::HeavyPermit;
 use tokio::{
     sync::{Semaphore, SemaphorePermit},

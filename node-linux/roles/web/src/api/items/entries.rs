@@ -11,13 +11,13 @@ use serde::{
     de::{SeqAccess, Visitor},
 };
 use serde_json::value::RawValue;
+use symphony_adapters::http::Problem;
 use symphony_model::{
     api::ItemsRequest,
     change::reading::ItemReading,
     item::{json, weight::Weight},
     records::Incoming,
 };
-use symphony_protocols::http::Problem;
 use symphony_service::format::{
     request::{JsonBody, without_value},
     unknown::{self, Parsed},

@@ -6,11 +6,11 @@ use std::sync::{
 };
 
 use async_trait::async_trait;
-use symphony_client::WebClient;
-use symphony_protocols::{
+use symphony_adapters::{
     http::{Bearer, Health},
     lease::{BootTime, Lease},
 };
+use symphony_client::WebClient;
 use symphony_test_support::{eventually, in_time};
 use tokio::sync::Semaphore;
 

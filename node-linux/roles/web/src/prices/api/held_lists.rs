@@ -11,10 +11,10 @@ use axum::{
 };
 use schemars::JsonSchema;
 use serde::Serialize;
+use symphony_adapters::http::Problem;
 use symphony_model::feed::ListState;
 use symphony_notify::describe_list_state;
 use symphony_prices::lists::PriceList;
-use symphony_protocols::http::Problem;
 use symphony_routes::problem::read_failed;
 use symphony_service::{
     Routes,

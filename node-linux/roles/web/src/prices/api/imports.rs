@@ -15,6 +15,7 @@ use axum::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use symphony_adapters::{http::Problem, task};
 use symphony_config::{Config, Mistake, definition::checked};
 use symphony_model::{
     definition::{Catalog, Expected, Kind, RuleTable, SiteTable},
@@ -22,7 +23,6 @@ use symphony_model::{
     records::Token,
 };
 use symphony_prices::watchlist::{TrackedSite, make_per_product};
-use symphony_protocols::{http::Problem, task};
 use symphony_service::{
     Routes,
     format::request::JsonBody,

@@ -9,12 +9,12 @@ use axum::{
 use schemars::JsonSchema;
 use serde::Deserialize;
 use sha2::{Digest as _, Sha256};
+use symphony_adapters::{http::Problem, task};
 use symphony_faults::WriteKind;
 use symphony_model::{
     feed::link::upload_path,
     records::{FileState, NewFile},
 };
-use symphony_protocols::{http::Problem, task};
 use symphony_routes::{previews::Upload, problem::read_failed};
 use symphony_service::{
     Routes,

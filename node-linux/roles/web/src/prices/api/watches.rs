@@ -10,12 +10,12 @@ use axum::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use symphony_adapters::{http::Problem, smtp};
 use symphony_model::{
     alert::{Destination, Watch, destination},
     item::{Item, Money},
     text::fnv,
 };
-use symphony_protocols::{http::Problem, smtp};
 use symphony_routes::problem::read_failed;
 use symphony_service::{
     Routes,

@@ -11,10 +11,10 @@ use axum::{
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use symphony_adapters::http::Problem;
 use symphony_prices::watchlist::{
     IgnoredPrice, ListedProduct, Order, PriceRange, PriceStep, ProductView, Show, WatchlistFilter, best_offers,
 };
-use symphony_protocols::http::Problem;
 use symphony_routes::{paging::link_to_next, problem::read_failed};
 use symphony_service::{
     Routes,

@@ -9,12 +9,12 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde_json::Value;
+use symphony_adapters::http::Problem;
 use symphony_model::{
     definition::{DefinitionView, Kind, SettingsRequest, State},
     feed::ListState,
 };
 use symphony_notify::{describe_list_state, describe_pages, encoded, list_page};
-use symphony_protocols::http::Problem;
 use symphony_routes::{previews::Upload, problem::read_failed};
 
 pub(crate) use self::columns::{edit, submit};

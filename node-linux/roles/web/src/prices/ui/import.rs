@@ -1,8 +1,8 @@
 //! The page `/app/import`: URLs from a file, and the report on an import.
 
 use maud::html;
+use symphony_adapters::http::Problem;
 use symphony_notify::{many, product_page};
-use symphony_protocols::http::Problem;
 
 use crate::{
     prices::api::imports::ImportReport,

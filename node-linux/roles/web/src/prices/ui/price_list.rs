@@ -7,6 +7,7 @@ use axum::{
     response::{IntoResponse as _, Response},
 };
 use maud::{Markup, html};
+use symphony_adapters::task;
 use symphony_feed::Scope;
 use symphony_model::{
     feed::{FeedSettings, ListState},
@@ -14,7 +15,6 @@ use symphony_model::{
 };
 use symphony_notify::{describe_list_state, many};
 use symphony_prices::lists::{ListReport, PriceList};
-use symphony_protocols::task;
 use symphony_routes::access;
 use symphony_store::DatabaseError;
 use tokio::sync::Semaphore;

@@ -9,6 +9,7 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde::Deserialize;
+use symphony_adapters::http::Problem;
 use symphony_model::{
     item::Item,
     listing::{
@@ -17,7 +18,6 @@ use symphony_model::{
     },
 };
 use symphony_notify::encoded;
-use symphony_protocols::http::Problem;
 use symphony_routes::problem::read_failed;
 use symphony_store::{DatabaseError, Store};
 

@@ -6,8 +6,8 @@ use axum::{
     http::{HeaderMap, StatusCode},
     response::{IntoResponse as _, Redirect, Response},
 };
+use symphony_adapters::http::Problem;
 use symphony_model::{item::Money, price::typed_amount};
-use symphony_protocols::http::Problem;
 use symphony_routes::access::session::Session;
 
 use super::watch::{Refusal, WatchForm};

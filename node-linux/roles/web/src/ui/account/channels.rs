@@ -2,10 +2,10 @@
 
 use axum::http::Method;
 use maud::{Markup, html};
+use symphony_adapters::http::Problem;
 use symphony_config::Mistake;
 use symphony_model::alert::Destination;
 use symphony_notify::encoded;
-use symphony_protocols::http::Problem;
 use symphony_routes::previews::SampleRequest;
 
 use crate::{

@@ -15,8 +15,8 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde::Deserialize;
+use symphony_adapters::http::Problem;
 use symphony_notify::preferences::General;
-use symphony_protocols::http::Problem;
 use symphony_routes::{
     access::{
         password::PASSWORD_LEN_MIN,

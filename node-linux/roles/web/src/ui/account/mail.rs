@@ -3,10 +3,10 @@
 use axum::http::Method;
 use maud::{Markup, html};
 use serde_json::{Value, json};
+use symphony_adapters::http::Problem;
 use symphony_config::Mistake;
 use symphony_model::secret::PLACEHOLDER;
 use symphony_notify::preferences::{Encryption, MailServer, OauthClient};
-use symphony_protocols::http::Problem;
 use symphony_routes::previews::SampleRequest;
 
 use crate::ui::{

@@ -6,12 +6,12 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde_json::{Value, json};
+use symphony_adapters::http::Problem;
 use symphony_model::pipeline::{StageName, StageState};
 use symphony_notify::{
     encoded,
     preferences::{General, MailServer},
 };
-use symphony_protocols::http::Problem;
 
 use super::{channels, mail};
 use crate::{

@@ -6,8 +6,8 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde::{Deserialize, de::IgnoredAny};
+use symphony_adapters::http::Problem;
 use symphony_model::definition::{DefinitionView, Kind, State};
-use symphony_protocols::http::Problem;
 
 use super::{
     form::{self, FormData},

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use axum::Router;
 use maud::{Markup, html};
+use symphony_adapters::driver::Status;
 use symphony_cluster::operate::Cluster;
-use symphony_protocols::driver::Status;
 use tokio::sync::watch;
 
 use crate::{WebState, managers::Managers, ui::frame::layout::Frames};

@@ -2,8 +2,8 @@
 
 use maud::{Markup, html};
 use serde_json::{Map, Value};
+use symphony_adapters::http::Problem;
 use symphony_config::Mistake;
-use symphony_protocols::http::Problem;
 
 use crate::ui::widgets::value;
 

@@ -14,13 +14,13 @@ use axum::{
 };
 use maud::Markup;
 use serde::{Serialize, de::DeserializeOwned};
+use symphony_adapters::http::{BodyLimit, Problem};
 use symphony_config::Mistake;
 use symphony_model::{
     definition::{DefinitionView, Kind, SettingsRequest},
     records::Page as Rows,
 };
 use symphony_notify::encoded;
-use symphony_protocols::http::{BodyLimit, Problem};
 use symphony_routes::{
     access::{self, session::Session},
     previews::{SampleRequest, SentSample},

@@ -1,7 +1,7 @@
 //! The frame of every page: HTML head, and a header with the menu and the state of the cluster.
 
 use maud::{DOCTYPE, Markup, html};
-use symphony_protocols::direction::is_mark;
+use symphony_adapters::direction::is_mark;
 use tokio::time::timeout;
 
 use super::assets::STYLE_URL;

@@ -5,7 +5,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use maud::{Markup, html};
-use symphony_protocols::http::Problem;
+use symphony_adapters::http::Problem;
 use symphony_store::DatabaseError;
 
 use super::layout::{self, Frame};

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use axum::{Router, extract::State, http::HeaderMap, routing::get};
 use maud::{Markup, html};
-use symphony_protocols::http::events::Feed;
+use symphony_adapters::http::events::Feed;
 use symphony_routes::{access::disclosure::Reader, origin::origin};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;

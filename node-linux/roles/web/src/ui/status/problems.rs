@@ -11,12 +11,12 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde::{Deserialize, de::DeserializeOwned};
+use symphony_adapters::http::{ClientError, Problem};
 use symphony_model::{
     api::{DeadKind, DeadLetterInfo, DeadList},
     pipeline::StageName,
     records::{DeadFile, DeadMail},
 };
-use symphony_protocols::http::{ClientError, Problem};
 use symphony_routes::access::session::Session;
 
 use super::problem_list;

@@ -7,13 +7,13 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde_json::Value;
+use symphony_adapters::http::Problem;
 use symphony_model::{
     alert::destination,
     definition::{DefinitionView, Kind, SettingsRequest, State},
     secret::PLACEHOLDER,
 };
 use symphony_notify::many;
-use symphony_protocols::http::Problem;
 use symphony_routes::previews::SampleRequest;
 
 use crate::{

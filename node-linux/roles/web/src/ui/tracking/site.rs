@@ -6,11 +6,11 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde_json::json;
+use symphony_adapters::http::Problem;
 use symphony_model::{
     definition::{Kind, SettingsRequest, SiteTable, State},
     listing::ItemSelection,
 };
-use symphony_protocols::http::Problem;
 use symphony_routes::problem::read_failed;
 
 use super::site_card;

@@ -4,7 +4,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use symphony_protocols::task;
+use symphony_adapters::task;
 use symphony_routes::cached::Cached;
 use symphony_store::{DatabaseError, Store};
 use tokio::{sync::watch, time::Instant};

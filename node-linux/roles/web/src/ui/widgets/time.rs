@@ -8,7 +8,7 @@ use axum::{
     response::Response,
 };
 use maud::{Markup, html};
-pub(crate) use symphony_protocols::unix_time::now_ms;
+pub(crate) use symphony_adapters::unix_time::now_ms;
 use time::{OffsetDateTime, UtcOffset, format_description::BorrowedFormatItem, macros::format_description};
 use tz::TimeZone;
 

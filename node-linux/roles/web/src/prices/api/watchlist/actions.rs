@@ -5,10 +5,10 @@ use std::collections::{BTreeSet, HashMap};
 use axum::{Json, extract::State};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use symphony_adapters::http::Problem;
 use symphony_config::Mistake;
 use symphony_model::definition::{Kind, SiteTable};
 use symphony_prices::watchlist::{TrackedProduct, TrackedSite};
-use symphony_protocols::http::Problem;
 use symphony_service::format::request::JsonBody;
 use symphony_store::ProductEdit;
 

@@ -6,6 +6,7 @@ use axum::{
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use symphony_adapters::http::Problem;
 use symphony_config::Mistake;
 use symphony_model::{
     definition::{Catalog, Kind},
@@ -16,7 +17,6 @@ use symphony_model::{
 use symphony_prices::watchlist::{
     History, ProductAlert, ProductView, TrackedProduct, TrackedSite, parse_target, target_text,
 };
-use symphony_protocols::http::Problem;
 use symphony_routes::problem::read_failed;
 use symphony_service::format::request::JsonBody;
 use symphony_store::ProductEdit;

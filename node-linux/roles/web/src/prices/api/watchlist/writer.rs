@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use serde_json::{Map, Value, json};
+use symphony_adapters::http::Problem;
 use symphony_config::definition::{checked, hide_secrets};
 use symphony_model::{
     definition::{Catalog, Kind, Refusal, SiteTable},
     records::Token,
 };
 use symphony_prices::watchlist::{ProductView, TrackedProduct, TrackedSite};
-use symphony_protocols::http::Problem;
 use symphony_routes::problem::read_failed;
 use symphony_store::ProductEdit;
 

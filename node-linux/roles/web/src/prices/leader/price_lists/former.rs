@@ -4,10 +4,10 @@
 
 use std::ops::ControlFlow;
 
+use symphony_adapters::task;
 use symphony_feed::Scope;
 use symphony_model::{change::reading::LIST_READER, feed::ListState, records::Token};
 use symphony_prices::lists::{FeedMemory, FormerList, FormerRow, LastList, PriceList};
-use symphony_protocols::task;
 use symphony_store::{DatabaseError, Store};
 
 use crate::prices::stored_file;

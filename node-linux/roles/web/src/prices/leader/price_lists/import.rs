@@ -9,6 +9,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use symphony_adapters::task;
 use symphony_feed::{CheckedList, StoredItems};
 use symphony_model::{
     feed::{ListState, link},
@@ -17,7 +18,6 @@ use symphony_model::{
 use symphony_prices::lists::{
     EarlierLists, FeedMemory, FormerList, LastList, ListFields, ListJudgement, ListReport, PriceList, judge,
 };
-use symphony_protocols::task;
 use symphony_store::{DatabaseError, ListStep, NextList, Store};
 use tokio::{sync::oneshot, time::Instant};
 

@@ -2,9 +2,9 @@
 
 use std::{ops::ControlFlow, sync::Arc};
 
+use symphony_adapters::task;
 use symphony_feed::{CheckedList, Scope};
 use symphony_prices::lists::{FeedMemory, ListFields};
-use symphony_protocols::task;
 use symphony_store::{DatabaseError, Store};
 
 use super::unreadable;

@@ -2,10 +2,10 @@
 //!
 //! Those releases have not noted them. Without this, a limit such as `fill above 80` would stay silent until the next list.
 
+use symphony_adapters::task;
 use symphony_feed::Scope;
 use symphony_model::{feed::FeedSettings, records::Token};
 use symphony_prices::lists::FeedMemory;
-use symphony_protocols::task;
 use symphony_store::{DatabaseError, Store};
 
 use crate::prices::stored_file;

@@ -18,9 +18,9 @@ use axum::{
 use futures_util::future::BoxFuture;
 use maud::{Markup, html};
 use serde::Deserialize;
+use symphony_adapters::http::Problem;
 use symphony_model::preview::PreviewProgress;
 use symphony_notify::many;
-use symphony_protocols::http::Problem;
 use symphony_routes::access::random_secret;
 use symphony_service::preview_events::ProgressSender;
 use tokio::time::{Instant, sleep, timeout};

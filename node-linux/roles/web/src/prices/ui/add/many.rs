@@ -5,8 +5,8 @@ use std::{collections::BTreeMap, time::Duration};
 use axum::response::{IntoResponse as _, Response};
 use futures_util::{StreamExt as _, stream};
 use maud::html;
+use symphony_adapters::http::Problem;
 use symphony_model::preview::SitePreview;
-use symphony_protocols::http::Problem;
 use tokio::time::{Instant, timeout_at};
 use url::Url;
 

@@ -8,9 +8,9 @@
 
 use axum::response::{IntoResponse as _, Response};
 use maud::{Markup, html};
+use symphony_adapters::http::Problem;
 use symphony_model::{definition::SiteTable, preview::SitePreview};
 use symphony_notify::many;
-use symphony_protocols::http::Problem;
 use url::Url;
 
 use super::{

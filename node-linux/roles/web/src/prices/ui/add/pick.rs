@@ -6,13 +6,13 @@ use axum::{
     response::{IntoResponse as _, Response},
 };
 use maud::{Markup, html};
+use symphony_adapters::http::Problem;
 use symphony_model::{
     definition::{DefinitionView, Kind, SiteTable},
     item::{Item, Source},
     preview::SitePreview,
 };
 use symphony_notify::product_page;
-use symphony_protocols::http::Problem;
 
 use super::{background::Jobs, previewer::Previewer, summary};
 use crate::{

@@ -1,11 +1,11 @@
 //! Asks the API for the previews that a form needs.
 
 use axum::http::{Method, StatusCode};
+use symphony_adapters::http::{ClientError, Problem};
 use symphony_model::{
     definition::SiteTable,
     preview::{PREVIEW_EVENTS_PATH, SITE_PREVIEW_PATH, SitePreview},
 };
-use symphony_protocols::http::{ClientError, Problem};
 use symphony_service::preview_events::{self, ProgressSender};
 
 use crate::ui::forms::operator::Operator;

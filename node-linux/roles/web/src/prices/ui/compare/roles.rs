@@ -5,9 +5,9 @@ use axum::{
     response::{IntoResponse as _, Redirect, Response},
 };
 use maud::{Markup, html};
+use symphony_adapters::http::Problem;
 use symphony_model::listing::sources::{ListedSource, SourceRole};
 use symphony_notify::encoded;
-use symphony_protocols::http::Problem;
 
 use crate::{
     prices::api::comparison::{RoleRequest, SOURCES_PATH, SourceList},

@@ -7,13 +7,13 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde_json::Value;
+use symphony_adapters::http::Problem;
 use symphony_model::{
     definition::{DefinitionView, FeedTable, Kind},
     feed::ColumnRole,
 };
 use symphony_notify::{list_page, many};
 use symphony_prices::lists::{ListColumn, ListReport};
-use symphony_protocols::http::Problem;
 use symphony_routes::previews::Upload;
 
 use super::{LINK, file_input, url};

@@ -8,6 +8,7 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde::de::IgnoredAny;
+use symphony_adapters::http::Problem;
 use symphony_model::{
     definition::{Definition, RuleTable, State},
     health::Health,
@@ -15,7 +16,6 @@ use symphony_model::{
 };
 use symphony_notify::{encoded, product_page};
 use symphony_prices::watchlist::ProductView;
-use symphony_protocols::http::Problem;
 use symphony_routes::access::session::Session;
 use symphony_store::DatabaseError;
 

@@ -2,10 +2,10 @@
 
 use maud::{Markup, html};
 use serde_json::json;
+use symphony_adapters::http::Problem;
 use symphony_model::{item::Item, stock::Stock};
 use symphony_notify::product_page;
 use symphony_prices::watchlist::{ProductView, target_text};
-use symphony_protocols::http::Problem;
 
 use crate::{
     prices::api::watchlist::edit::{AlertRequest, ProductPatch, parse_least_fall},
