@@ -168,7 +168,6 @@ pub trait Broker: Send + Sync + 'static {
     fn health(&self) -> Result<(), BrokerError>;
 
     /// Returns the server of the queue; none if the queue belongs to this process.
-    #[doc(hidden)]
     fn server(&self) -> Option<&dyn server::QueueServer> {
         None
     }
@@ -289,31 +288,15 @@ pub trait Settle: Send + Sync {
 /// Opens a queue in RabbitMQ (`amqp://…`, `amqps://…`) or in a file (`sqlite:PATH`).
 ///
 /// Returns at once. The connection to RabbitMQ is made in the background.
-pub async fn open(url: &str, queue: &str) -> Result<Arc<dyn Broker>, BrokerError> {
-    let tls = Tls::new(None).map_err(|error| BrokerError::Configuration(error.to_string()))?;
-    open_with_tls(url, queue, &tls).await
-}
-
-/// As [`open`]. With `amqps://`, the server needs a certificate that `tls` trusts.
-pub async fn open_with_tls(url: &str, queue: &str, tls: &Tls) -> Result<Arc<dyn Broker>, BrokerError> {
-    open_with_exchange(url, queue, None, tls).await
-}
-
-/// As [`open_with_tls`], and keeps the queue in RabbitMQ bound to an `exchange`, to which other programs publish.
+/// With `amqps://`, the server needs a certificate that `tls` trusts. The queue in RabbitMQ is kept bound to `exchange`,
+/// to which other programs publish.
 #[cfg_attr(not(feature = "amqp"), expect(unused_variables, reason = "only RabbitMQ has exchanges and TLS"))]
-pub async fn open_with_exchange(
-    url: &str,
-    queue: &str,
-    exchange: Option<&str>,
-    tls: &Tls,
-) -> Result<Arc<dyn Broker>, BrokerError> {
+pub async fn open(url: &str, queue: &str, exchange: Option<&str>, tls: &Tls) -> Result<Arc<dyn Broker>, BrokerError> {
     check_queue_name(queue)?;
     // Errors never show the URL, because it may hold a password.
     match url.split_once(':').map(|(scheme, _)| scheme) {
         #[cfg(feature = "amqp")]
-        Some("amqp" | "amqps") => {
-            Ok(Arc::new(amqp::AmqpBroker::open_with_exchange(url, queue, exchange, tls.clone())?))
-        }
+        Some("amqp" | "amqps") => Ok(Arc::new(amqp::AmqpBroker::open(url, queue, exchange, tls.clone())?)),
         #[cfg(feature = "sql")]
         Some("sqlite") => Ok(Arc::new(embedded::EmbeddedBroker::open(url, queue).await?)),
         _ => Err(unknown_scheme()),

@@ -40,7 +40,7 @@ use crate::{
     lease::BootTime,
     store::{State, Store},
     task,
-    udp::{self, AddressBook, Names},
+    udp::{self, Names},
 };
 use clock::Clock;
 pub use end_code::EndCode;
@@ -51,7 +51,7 @@ pub use open::{OpenError, Settings, cluster_id};
 pub use operator::{Inspection, PeerContact, Recording};
 use routes::{Addresses, Resolved};
 use steps::StepRequest;
-pub use tenure::{Takeover, Tenure, TenureEnd, TenureReport};
+pub use tenure::{Takeover, TenureEnd, TenureReport};
 use timer::Timer;
 use work::WorkReport;
 use work_deadline::SharedDeadline;
@@ -266,25 +266,15 @@ struct Proposal {
 }
 
 impl Driver {
-    /// Starts a node on a thread of its own. `addresses` says where the other members are: see [`crate::udp::resolve`].
-    pub fn start(
-        config: impl Into<Config<PEERS_MAX>>,
-        stored: (Store, State),
-        socket: UdpSocket,
-        addresses: watch::Receiver<AddressBook>,
-    ) -> Result<Self, DriverError> {
-        Self::spawn(config.into(), stored, socket, Addresses::Chosen(addresses))
-    }
-
-    /// Like [`Self::start`], but looks the members' names up itself. It uses the addresses that `socket` can send to,
-    /// and finds out over which family a member with both IPv4 and IPv6 answers.
+    /// Starts a node on a thread of its own, and looks the members' names up. It uses the addresses that `socket` can
+    /// send to, and finds out over which family a member with both IPv4 and IPv6 answers.
     pub fn start_with_names(
         config: impl Into<Config<PEERS_MAX>>,
         stored: (Store, State),
         socket: UdpSocket,
         names: watch::Receiver<Names>,
     ) -> Result<Self, DriverError> {
-        let addresses = udp::resolve_for(socket.local_addr().map_err(DriverError::Start)?, names);
+        let addresses = udp::resolve(socket.local_addr().map_err(DriverError::Start)?, names);
         Self::spawn(config.into(), stored, socket, Addresses::Resolved(addresses))
     }
 

@@ -158,7 +158,6 @@ pub enum FtpError {
 
 impl FtpError {
     /// Returns whether the connection can still be used: the server has replied to every command.
-    #[doc(hidden)]
     #[must_use]
     pub fn keeps_connection(&self) -> bool {
         match self {
@@ -256,7 +255,6 @@ impl FtpClient {
     ///
     /// # Errors
     /// As for [`FtpClient::list`].
-    #[doc(hidden)]
     pub fn read_folder<'a>(
         &'a mut self,
         folder: &'a str,
@@ -270,7 +268,6 @@ impl FtpClient {
     }
 
     /// Returns the absolute path of a folder. A relative one is below the account's home.
-    #[doc(hidden)]
     pub fn absolute(&self, folder: &str) -> Result<String, FtpError> {
         name::absolute(&self.session.as_ref().ok_or(FtpError::Closed)?.home, folder)
     }

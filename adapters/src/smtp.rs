@@ -176,19 +176,9 @@ impl fmt::Debug for Transport {
 }
 
 impl Mailer {
-    /// Checks the settings. Trusts Mozilla's certificate authorities. Connects when a mail is sent.
-    pub fn new(settings: &MailSettings) -> Result<Self, MailSettingsError> {
-        Self::with_tls(settings, &Tls::new(None)?)
-    }
-
-    /// As [`Mailer::new`], but trusts the certificate authorities of `tls`.
-    pub fn with_tls(settings: &MailSettings, tls: &Tls) -> Result<Self, MailSettingsError> {
-        Self::with_tokens(settings, tls, None)
-    }
-
-    /// As [`Mailer::with_tls`]. With `tokens`, the user of the URL logs in by XOAUTH2.
-    #[doc(hidden)]
-    pub fn with_tokens(
+    /// Checks the settings, and connects only when a mail is sent. Trusts the certificate authorities of `tls`. With
+    /// `tokens`, the user of the URL logs in by XOAUTH2.
+    pub fn new(
         settings: &MailSettings,
         tls: &Tls,
         tokens: Option<Arc<dyn TokenSource>>,
@@ -206,7 +196,6 @@ impl Mailer {
     }
 
     /// Returns a mailer with another [timeout](MailSettings::timeout). Both use the same tokens.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_timeout(&self, timeout: Duration) -> Self {
         let transport = match self.transport.clone() {
@@ -217,7 +206,6 @@ impl Mailer {
     }
 
     /// Returns the configured recipients.
-    #[doc(hidden)]
     #[must_use]
     pub fn recipients(&self) -> Vec<String> {
         self.to.iter().map(ToString::to_string).collect()
@@ -235,7 +223,6 @@ impl Mailer {
     ///
     /// # Errors
     /// [`MailError`] if nobody got the mail, and the recipients are not the reason.
-    #[doc(hidden)]
     pub fn send_except<'a>(
         &'a self,
         mail: &'a OutgoingMail,
@@ -306,7 +293,8 @@ mod tests {
     async fn mails_can_be_written_to_a_folder() {
         let folder = tempfile::tempdir().unwrap();
         let mails = folder.path().join("out").join("mails");
-        let mailer = Mailer::new(&settings(&format!("file:{}", mails.display()))).unwrap();
+        let mailer =
+            Mailer::new(&settings(&format!("file:{}", mails.display())), &Tls::new(None).unwrap(), None).unwrap();
         mailer.send(&mail()).await.unwrap();
         let files: Vec<_> = std::fs::read_dir(&mails).unwrap().map(|entry| entry.unwrap().path()).collect();
         assert_eq!(files.len(), 1);
@@ -318,7 +306,8 @@ mod tests {
     #[tokio::test]
     async fn a_missing_server_is_a_temporary_error() {
         let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
-        let mailer = Mailer::new(&settings(&format!("smtp://127.0.0.1:{port}"))).unwrap();
+        let mailer =
+            Mailer::new(&settings(&format!("smtp://127.0.0.1:{port}")), &Tls::new(None).unwrap(), None).unwrap();
         for _ in 0..2 {
             assert!(matches!(mailer.send(&mail()).await, Err(MailError::Transient(_))));
         }
@@ -328,7 +317,12 @@ mod tests {
     async fn a_reply_that_cannot_be_read_is_named_as_such() {
         for (greeting, expected) in [(&b"220\r\n"[..], "only a code"), (b"220 Gr\xfc\xdfe\r\n", "not UTF-8")] {
             let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-            let mailer = Mailer::new(&settings(&format!("smtp://{}", listener.local_addr().unwrap()))).unwrap();
+            let mailer = Mailer::new(
+                &settings(&format!("smtp://{}", listener.local_addr().unwrap())),
+                &Tls::new(None).unwrap(),
+                None,
+            )
+            .unwrap();
             let greet = async {
                 let (mut stream, _) = listener.accept().await.unwrap();
                 tokio::io::AsyncWriteExt::write_all(&mut stream, greeting).await.unwrap();
@@ -343,11 +337,11 @@ mod tests {
     #[test]
     fn addresses_are_checked_before_the_first_mail() {
         let wrong = MailSettings { from: "nobody".to_owned(), ..settings("file:x") };
-        assert!(matches!(Mailer::new(&wrong), Err(MailSettingsError::Address(_))));
+        assert!(matches!(Mailer::new(&wrong, &Tls::new(None).unwrap(), None), Err(MailSettingsError::Address(_))));
         let wrong = MailSettings { to: vec!["a@b@c".to_owned()], ..settings("file:x") };
-        assert!(matches!(Mailer::new(&wrong), Err(MailSettingsError::Address(_))));
+        assert!(matches!(Mailer::new(&wrong, &Tls::new(None).unwrap(), None), Err(MailSettingsError::Address(_))));
         let wrong = MailSettings { to: vec![], ..settings("file:x") };
-        assert!(matches!(Mailer::new(&wrong), Err(MailSettingsError::NoRecipient)));
+        assert!(matches!(Mailer::new(&wrong, &Tls::new(None).unwrap(), None), Err(MailSettingsError::NoRecipient)));
     }
 
     #[test]

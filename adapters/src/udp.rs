@@ -12,9 +12,6 @@ use tokio::{
 
 use crate::{dual_stack, task};
 
-/// The current addresses of the members.
-pub type AddressBook = BTreeMap<NodeId, SocketAddr>;
-
 /// Time between two look-ups of a name; a member that is moved is found within it.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -35,53 +32,16 @@ pub async fn bind(listen: SocketAddr) -> io::Result<UdpSocket> {
 /// The members' names: `host:port` of their sockets.
 pub type Names = BTreeMap<NodeId, String>;
 
-/// Looks up the members' names again and again, in a task of its own, so a slow name server delays no heartbeat. The
-/// task ends when the receiver is dropped.
-///
-/// Takes the first address of each name, which may be of another family than the socket. For names with both IPv4 and
-/// IPv6 addresses, use [`crate::driver::Driver::start_with_names`].
-pub fn resolve(names: Names) -> watch::Receiver<AddressBook> {
-    resolve_changing(watch::channel(names).1)
-}
-
-/// Like [`resolve`], for names that change.
-pub fn resolve_changing(all_names: watch::Receiver<Names>) -> watch::Receiver<AddressBook> {
-    follow(all_names, |addresses| addresses.first().copied().ok_or_else(|| "it has no address".to_owned()))
-}
-
 /// The first IPv4 and the first IPv6 address of a member.
 pub(crate) type Candidates = [Option<SocketAddr>; 2];
 
-/// Like [`resolve_changing`], for the addresses that a socket at `own` can send to.
-pub(crate) fn resolve_for(
+/// Looks up the members' names again and again, and keeps the addresses that a socket at `own` can send to.
+///
+/// It runs in a task of its own, so a slow name server delays no heartbeat. The task ends when the receiver is dropped.
+pub(crate) fn resolve(
     own: SocketAddr,
-    all_names: watch::Receiver<Names>,
-) -> watch::Receiver<BTreeMap<NodeId, Candidates>> {
-    follow(all_names, move |addresses| candidates(own, addresses))
-}
-
-fn candidates(own: SocketAddr, addresses: &[SocketAddr]) -> Result<Candidates, String> {
-    let own = dual_stack::canonical(own);
-    let first = |is_ipv4| {
-        let address = addresses.iter().copied().map(dual_stack::canonical).find(|found| found.is_ipv4() == is_ipv4);
-        address.filter(|_| dual_stack::is_dual(own) || own.is_ipv4() == is_ipv4)
-    };
-    match [first(true), first(false)] {
-        [None, None] => Err(format!(
-            "it has no {} address, and this node listens on {own}; give the member such an address, or listen on \
-             [::]:{}, which takes IPv4 and IPv6",
-            if own.is_ipv4() { "IPv4" } else { "IPv6" },
-            own.port()
-        )),
-        found => Ok(found),
-    }
-}
-
-/// Keeps what `choose` makes of the addresses of each name up to date.
-fn follow<T: Copy + PartialEq + Send + Sync + 'static>(
     mut all_names: watch::Receiver<Names>,
-    choose: impl Fn(&[SocketAddr]) -> Result<T, String> + Copy + Send + 'static,
-) -> watch::Receiver<BTreeMap<NodeId, T>> {
+) -> watch::Receiver<BTreeMap<NodeId, Candidates>> {
     let (sender, receiver) = watch::channel(BTreeMap::new());
     task::spawn(async move {
         loop {
@@ -90,7 +50,7 @@ fn follow<T: Copy + PartialEq + Send + Sync + 'static>(
             // One task for each name, so that the name of a dead member does not delay a new one.
             let mut lookups = JoinSet::new();
             for (id, name) in names {
-                lookups.spawn(look_up(id, name, sender.clone(), choose));
+                lookups.spawn(look_up(own, id, name, sender.clone()));
             }
             tokio::select! {
                 () = sender.closed() => return,
@@ -102,17 +62,12 @@ fn follow<T: Copy + PartialEq + Send + Sync + 'static>(
 }
 
 /// Keeps the address of one member up to date. The last address stays while the name is unknown.
-async fn look_up<T: Copy + PartialEq>(
-    id: NodeId,
-    name: String,
-    book: watch::Sender<BTreeMap<NodeId, T>>,
-    choose: impl Fn(&[SocketAddr]) -> Result<T, String>,
-) {
+async fn look_up(own: SocketAddr, id: NodeId, name: String, book: watch::Sender<BTreeMap<NodeId, Candidates>>) {
     let mut warned_at = None::<Instant>;
     let mut is_missed = false;
     loop {
         let found = match tokio::time::timeout(LOOKUP_TIMEOUT, lookup_host(&name)).await {
-            Ok(Ok(addresses)) => choose(&addresses.collect::<Vec<_>>()),
+            Ok(Ok(addresses)) => candidates(own, &addresses.collect::<Vec<_>>()),
             Ok(Err(error)) => Err(format!("its name is unknown: {error}")),
             Err(_) => Err("the name server does not answer".to_owned()),
         };
@@ -139,6 +94,23 @@ async fn look_up<T: Copy + PartialEq>(
     }
 }
 
+fn candidates(own: SocketAddr, addresses: &[SocketAddr]) -> Result<Candidates, String> {
+    let own = dual_stack::canonical(own);
+    let first = |is_ipv4| {
+        let address = addresses.iter().copied().map(dual_stack::canonical).find(|found| found.is_ipv4() == is_ipv4);
+        address.filter(|_| dual_stack::is_dual(own) || own.is_ipv4() == is_ipv4)
+    };
+    match [first(true), first(false)] {
+        [None, None] => Err(format!(
+            "it has no {} address, and this node listens on {own}; give the member such an address, or listen on \
+             [::]:{}, which takes IPv4 and IPv6",
+            if own.is_ipv4() { "IPv4" } else { "IPv6" },
+            own.port()
+        )),
+        found => Ok(found),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use symphony_test_support::in_time;
@@ -159,10 +131,11 @@ mod tests {
     #[tokio::test]
     async fn names_and_addresses_are_found_and_unknown_ones_do_not_hold_the_others_up() {
         let names = [(1, "127.0.0.1:7400"), (2, "localhost:7401"), (3, "no.such.name.invalid:7402")];
-        let mut book = resolve(names.map(|(id, name)| (NodeId(id), name.to_owned())).into());
+        let (_, names) = watch::channel(names.map(|(id, name)| (NodeId(id), name.to_owned())).into());
+        let mut book = resolve("0.0.0.0:1".parse().unwrap(), names);
         let found = in_time(book.wait_for(|book| book.len() == 2)).await;
         let found = found.unwrap().unwrap().clone();
-        assert_eq!(found[&NodeId(1)], SocketAddr::from(([127, 0, 0, 1], 7400)));
-        assert_eq!(found[&NodeId(2)].port(), 7401);
+        assert_eq!(found[&NodeId(1)][0].unwrap(), SocketAddr::from(([127, 0, 0, 1], 7400)));
+        assert_eq!(found[&NodeId(2)][0].unwrap().port(), 7401);
     }
 }

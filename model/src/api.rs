@@ -2,14 +2,17 @@
 //!
 //! Times ending in `_ms` are milliseconds since the Unix epoch.
 
-#[doc(hidden)]
 pub mod published;
-#[doc(hidden)]
 pub mod receipt;
+
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::records::{Incoming, Outcome};
+use crate::{
+    change::reading::ItemReading,
+    records::{Incoming, Outcome},
+};
 
 /// Request header: the term for which the request is made. A web node in another term answers 421.
 pub const TERM_HEADER: &str = "symphony-term";
@@ -26,33 +29,25 @@ pub const FORMAT: u32 = 1;
 
 /// Body of `POST /v1/items`.
 #[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct ItemsRequest {
+#[schemars(rename = "ItemsRequest")]
+pub struct ItemBatch {
     /// 1 to 500 items, each with an idempotency key.
-    #[schemars(length(min = 1, max = ItemsRequest::ENTRIES_MAX))]
+    #[schemars(length(min = 1, max = ItemBatch::ENTRIES_MAX))]
     pub items: Vec<Incoming>,
+    /// The member `reading` of the messages that have one, by their ids.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub readings: BTreeMap<String, ItemReading>,
 }
 
-impl ItemsRequest {
+impl ItemBatch {
     /// Most items in one request.
     pub const ENTRIES_MAX: usize = 500;
-}
 
-/// Response to `POST /v1/items`: 200, with a result for each item, in the same order.
-#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct ItemsResponse {
-    /// Term of the leader that stored the items.
-    pub term: u64,
-    /// Outcome of each item.
-    pub results: Vec<ItemResult>,
-}
-
-/// The outcome of one item.
-#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct ItemResult {
-    /// Id of the message, as in the request.
-    pub message_id: String,
-    /// Outcome.
-    pub outcome: Outcome,
+    /// Returns a batch without readings.
+    #[must_use]
+    pub fn new(items: Vec<Incoming>) -> Self {
+        Self { items, readings: BTreeMap::new() }
+    }
 }
 
 /// Response to `POST /v1/files`: 201 if the file was stored, 200 if it is a duplicate.

@@ -2,13 +2,9 @@
 
 mod doubt;
 mod fingerprint;
-#[doc(hidden)]
 pub mod json;
-#[doc(hidden)]
 pub mod kind;
-#[doc(hidden)]
 pub mod nested;
-#[doc(hidden)]
 pub mod weight;
 
 use std::collections::BTreeMap;
@@ -79,7 +75,6 @@ impl Item {
     ///
     /// # Errors
     /// As [`Item::from_message`].
-    #[doc(hidden)]
     pub fn json_of<'a>(content_type: &str, body: &'a [u8]) -> Result<&'a [u8], String> {
         // RFC 9110, section 8.3.1.
         let lower_case = content_type.to_ascii_lowercase();

@@ -1,7 +1,7 @@
 //! The data that Symphony's roles exchange, and the decisions about them.
 //!
-//! This crate does no I/O and depends on no other crate of Symphony. Other programs may use the modules that are not
-//! hidden. The hidden ones make the decisions:
+//! This crate does no I/O and depends on no other crate of Symphony. It promises nothing to other programs. These
+//! modules make the decisions:
 //!
 //! - `change`: whether a state of an item is a change, and which items are one product.
 //! - `alert`: which rules report a change. `update` applies both to a batch of items. Each of the three keeps
@@ -16,58 +16,33 @@
 //!
 //! What only the price tracker needs is in the crate above this one, `symphony-prices` in the folder `prices`.
 
-#[doc(hidden)]
 pub mod alert;
 pub mod api;
-#[doc(hidden)]
 pub mod change;
-#[doc(hidden)]
 pub mod clock;
-#[doc(hidden)]
 pub mod definition;
-#[doc(hidden)]
 pub mod feed;
-#[doc(hidden)]
 pub mod gtin;
-#[doc(hidden)]
 pub mod health;
 pub mod item;
-#[doc(hidden)]
 pub mod lease;
-#[doc(hidden)]
 pub mod letter_code;
-#[doc(hidden)]
 pub mod listing;
-#[doc(hidden)]
 pub mod notice;
-#[doc(hidden)]
 pub mod number;
-#[doc(hidden)]
 pub mod page_url;
 pub mod pipeline;
-#[doc(hidden)]
 pub mod preview;
-#[doc(hidden)]
 pub mod price;
-#[doc(hidden)]
 pub mod reach;
 pub mod records;
-#[doc(hidden)]
 pub mod run;
-#[doc(hidden)]
 pub mod schedule;
 pub mod schema;
-#[doc(hidden)]
 pub mod secret;
-#[doc(hidden)]
 pub mod shop;
-#[doc(hidden)]
 pub mod stock;
-#[doc(hidden)]
 pub mod table;
-#[doc(hidden)]
 pub mod text;
-#[doc(hidden)]
 pub mod update;
-#[doc(hidden)]
 pub mod work;

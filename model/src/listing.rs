@@ -4,12 +4,7 @@ pub mod sources;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    item::Money,
-    records::{ItemQuery, StoredItem},
-    run::RunResult,
-    stock::Stock,
-};
+use crate::{item::Money, records::StoredItem, run::RunResult, stock::Stock};
 
 /// A stored item.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -119,12 +114,6 @@ impl ItemSelection {
             ("sort", (self.sort != ItemSort::Latest).then(|| self.sort.name())),
         ];
         parameters.into_iter().filter_map(|(name, value)| Some((name, value?)))
-    }
-}
-
-impl From<ItemQuery> for ItemSelection {
-    fn from(ItemQuery { search, site, field, value, .. }: ItemQuery) -> Self {
-        Self { search, site, field, value, ..Self::default() }
     }
 }
 

@@ -16,7 +16,6 @@ const SIGNS: [(&str, &str); 4] = [("EUR", "€"), ("GBP", "£"), ("USD", "$"), (
 /// Decimal places of [`Money::micros`].
 const PLACES: usize = 6;
 
-#[doc(hidden)]
 impl Money {
     /// Returns the amount in millionths; none if it is no decimal number, or too large. Further digits are dropped.
     pub fn micros(&self) -> Option<i64> {

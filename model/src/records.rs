@@ -78,24 +78,6 @@ pub struct StoredItem {
     pub revision: u64,
 }
 
-/// A search for items.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, schemars::JsonSchema)]
-#[serde(default, deny_unknown_fields)]
-pub struct ItemQuery {
-    /// Words that the title or the fields must contain, in any case.
-    pub search: Option<String>,
-    /// Name of the site.
-    pub site: Option<String>,
-    /// Name of a field that the item must have.
-    pub field: Option<String>,
-    /// Value that this field must have.
-    pub value: Option<String>,
-    /// `next` of the previous page.
-    pub cursor: Option<String>,
-    /// Rows on a page, 1 to 200. The default is 50.
-    pub limit: Option<u32>,
-}
-
 /// One page of rows.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[schemars(rename = "{T}Page")]

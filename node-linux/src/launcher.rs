@@ -85,7 +85,7 @@ impl Launcher {
     /// Returns a client of the API that sends `api.token`.
     pub(crate) fn api_client(&self) -> Result<WebClient, PipelineError> {
         let bearer = self.config.api.bearer()?;
-        Ok(WebClient::with_tls(&self.tls, Some(bearer)).map_err(ManagerError::from)?)
+        Ok(WebClient::new(&self.tls, Some(bearer)).map_err(ManagerError::from)?)
     }
 
     /// Starts a task. It must end when the [stop token](Self::stop_token) is cancelled.

@@ -21,11 +21,11 @@ use tracing_subscriber::{
     util::{SubscriberInitExt as _, TryInitError},
 };
 
-use queue::{LogQueue, QueueFlush};
+use queue::LogQueue;
+pub use queue::QueueFlush;
 
 /// An error while starting the log.
 #[derive(Debug, Error)]
-#[non_exhaustive]
 pub enum LoggingError {
     /// The filter is invalid.
     #[error("log.filter: {0}")]
@@ -50,18 +50,8 @@ fn without_secrets() -> Targets {
 /// line, panics included.
 ///
 /// A thread writes the lines, so that a stalled reader blocks nothing else. Keep the result until the process ends.
-pub(crate) fn init(log: &Log) -> Result<QueueFlush, LoggingError> {
+pub fn init(log: &Log) -> Result<QueueFlush, LoggingError> {
     let (queue, flush) = LogQueue::start().map_err(LoggingError::Thread)?;
-    start(log, Some(queue))?;
-    Ok(flush)
-}
-
-/// Starts a log whose lines are written by the threads that cause them.
-pub fn init_blocking(log: &Log) -> Result<(), LoggingError> {
-    start(log, None)
-}
-
-fn start(log: &Log, queue: Option<LogQueue>) -> Result<(), LoggingError> {
     let filter = log.parse_filter().map_err(LoggingError::Filter)?.and(without_secrets());
     let lines = fmt::layer().with_writer(move || EscapedStderr(queue.clone()));
     match log.format {
@@ -80,21 +70,18 @@ fn start(log: &Log, queue: Option<LogQueue>) -> Result<(), LoggingError> {
             }));
         }
     }
-    Ok(())
+    Ok(flush)
 }
 
 /// Standard error, without direction marks and without the secrets of URLs. Each write is a whole event.
 ///
 /// Every line passes here, so that also holds for libraries, and for errors that quote a URL.
-struct EscapedStderr(Option<LogQueue>);
+struct EscapedStderr(LogQueue);
 
 impl Write for EscapedStderr {
     fn write(&mut self, event: &[u8]) -> io::Result<usize> {
         let line = Redacted(escape_marks(&String::from_utf8_lossy(event))).to_string();
-        match &self.0 {
-            Some(queue) => queue.push(line),
-            None => io::stderr().write_all(line.as_bytes())?,
-        }
+        self.0.push(line);
         Ok(event.len())
     }
 

@@ -59,7 +59,7 @@ pub(crate) async fn run(folder: &Path, mut config: Config, shutdown: Cancellatio
     }
     let database = database.for_sole_writer();
     let exchange = config.broker.exchange.as_deref();
-    let broker = broker::open_with_exchange(config.broker.url.expose(), &config.broker.queue, exchange, &tls).await?;
+    let broker = broker::open(config.broker.url.expose(), &config.broker.queue, exchange, &tls).await?;
     let watch = data_folder::Watch::start(folder, [&config.database.url, &config.broker.url])?;
 
     let listeners = InnerListeners::bind(&mut config, folder).await?;

@@ -17,7 +17,6 @@ pub struct Download(Response);
 
 impl WebClient {
     /// Sends `GET` with the token, and returns when the response begins.
-    #[doc(hidden)]
     pub async fn download(&self, base_url: &str, path: &str) -> Result<Download, ClientError> {
         let request = self.authorized(self.client.get(join(base_url, path)));
         let response = timeout(PART_TIMEOUT, async { check(send(request).await?).await }).await;

@@ -19,16 +19,15 @@ use reqwest::{
 use symphony_adapters::{
     http::{
         Bearer, ClientError,
-        client::{build, check, default_tls, read, read_up_to, send, unavailable},
+        client::{build, check, read, read_up_to, send, unavailable},
         health::Report,
     },
     tls::Tls,
 };
 use symphony_model::{
     api::{
-        FORMAT, FORMAT_HEADER, FileResponse, IDEMPOTENCY_KEY_HEADER, ItemResult, ItemsRequest, ItemsResponse,
-        LeaderInfo, TERM_HEADER, TraceResponse,
-        receipt::{Receipt, Receipts},
+        FORMAT, FORMAT_HEADER, FileResponse, IDEMPOTENCY_KEY_HEADER, LeaderInfo, TERM_HEADER, TraceResponse,
+        receipt::Receipts,
     },
     pipeline::PipelineReport,
     run::{RunBatch, RunMessage, RunResponse},
@@ -63,25 +62,15 @@ pub struct WebClient {
 }
 
 impl WebClient {
-    /// Returns a client that trusts Mozilla's certificate authorities. It does not follow redirects and ignores
+    /// Returns a client that trusts the certificate authorities of `tls`. It does not follow redirects and ignores
     /// proxies.
-    pub fn new(bearer: Bearer) -> Result<Self, ClientError> {
-        Self::with_tls(&default_tls()?, Some(bearer))
-    }
-
-    /// Returns a client that trusts the certificate authorities of `tls`.
-    pub fn with_tls(tls: &Tls, bearer: Option<Bearer>) -> Result<Self, ClientError> {
+    pub fn new(tls: &Tls, bearer: Option<Bearer>) -> Result<Self, ClientError> {
         Ok(Self { client: build(builder(), tls)?, bearer, is_private: false })
     }
 
     /// Returns a client without a token that opens a new connection for each request.
     pub fn without_pool(tls: &Tls) -> Result<Self, ClientError> {
         Ok(Self { client: build(builder().pool_max_idle_per_host(0), tls)?, bearer: None, is_private: false })
-    }
-
-    /// Returns a client without a token, which trusts Mozilla's certificate authorities.
-    pub fn anonymous() -> Result<Self, ClientError> {
-        Self::with_tls(&default_tls()?, None)
     }
 
     /// Returns the same client without the token, for servers that must not learn it.
@@ -106,22 +95,6 @@ impl WebClient {
     ///
     /// # Errors
     /// Any [`ClientError`]. After [`ClientError::Unavailable`], the items may have been stored. Repeat the request.
-    pub async fn store_items(
-        &self,
-        base_url: &str,
-        token_term: u64,
-        request: &ItemsRequest,
-    ) -> Result<ItemsResponse, ClientError> {
-        let Receipts { term, results } = self.store_batch(base_url, token_term, request).await?;
-        let result = |Receipt { message_id, outcome, .. }| ItemResult { message_id, outcome };
-        Ok(ItemsResponse { term, results: results.into_iter().map(result).collect() })
-    }
-
-    /// Works like [`Self::store_items`], for a body and a response with further members.
-    ///
-    /// # Errors
-    /// Any [`ClientError`].
-    #[doc(hidden)]
     pub async fn store_batch(
         &self,
         base_url: &str,
@@ -135,7 +108,7 @@ impl WebClient {
     /// Stores a message about a run: `POST /v1/runs`.
     ///
     /// # Errors
-    /// Any [`ClientError`]. A node of release 0.1 refuses the request with 404 or 405.
+    /// Any [`ClientError`].
     pub async fn store_run(&self, base_url: &str, term: u64, run: &RunMessage) -> Result<RunResponse, ClientError> {
         let post = self.authorized(self.client.post(join(base_url, "/v1/runs"))).timeout(ITEMS_TIMEOUT);
         read(check(send(post.header(TERM_HEADER, term).json(run)).await?).await?).await
@@ -144,7 +117,7 @@ impl WebClient {
     /// Stores several messages about runs: `POST /v1/runs/batch`.
     ///
     /// # Errors
-    /// Any [`ClientError`]. A node that lacks the route refuses the request with 404 or 405.
+    /// Any [`ClientError`].
     pub async fn store_runs(&self, base_url: &str, term: u64, batch: &RunBatch) -> Result<RunResponse, ClientError> {
         let post = self.authorized(self.client.post(join(base_url, "/v1/runs/batch"))).timeout(ITEMS_TIMEOUT);
         read(check(send(post.header(TERM_HEADER, term).json(batch)).await?).await?).await
@@ -203,7 +176,6 @@ impl WebClient {
     }
 
     /// Works like [`Self::health`], and sends the token. Without the token, a private server does not show its errors.
-    #[doc(hidden)]
     pub async fn health_with_token(&self, base_url: &str) -> Result<Report, ClientError> {
         let request = self.authorized(self.client.get(join(base_url, "/readyz"))).timeout(LEADER_TIMEOUT);
         read(send(request).await?).await
@@ -272,7 +244,7 @@ mod tests {
         routing::{get, post, put},
     };
     use symphony_adapters::http::{Problem, server};
-    use symphony_model::records::Outcome;
+    use symphony_model::{api::ItemBatch, records::Outcome};
     use tokio::net::TcpListener;
     use tokio_util::sync::{CancellationToken, DropGuard};
 
@@ -287,13 +259,13 @@ mod tests {
     }
 
     fn client() -> WebClient {
-        WebClient::new(Bearer::new("0123456789abcdef").unwrap()).unwrap()
+        WebClient::new(&Tls::new(None).unwrap(), Some(Bearer::new("0123456789abcdef").unwrap())).unwrap()
     }
 
     async fn respond_to_items(response: impl IntoResponse + Clone + Send + Sync + 'static) -> ClientError {
         let (url, _server) = start(Router::new().route("/v1/items", post(move || async move { response }))).await;
-        let request = ItemsRequest { items: Vec::new() };
-        client().store_items(&url, 3, &request).await.unwrap_err()
+        let request = ItemBatch::new(Vec::new());
+        client().store_batch(&url, 3, &request).await.unwrap_err()
     }
 
     fn leader() -> LeaderInfo {

@@ -22,7 +22,6 @@ impl WebClient {
     }
 
     /// Begins a long preview, and returns the response that will bring its events.
-    #[doc(hidden)]
     pub async fn preview_events(&self, base_url: &str, settings: &impl Serialize) -> Result<Response, ClientError> {
         let post = self.authorized(self.client.post(join(base_url, PREVIEW_EVENTS_PATH))).json(settings);
         let head = tokio::time::timeout(PREVIEW_TIMEOUT, async { check(send(post).await?).await });

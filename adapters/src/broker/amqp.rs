@@ -42,7 +42,6 @@ use futures_util::future::BoxFuture;
 use lapin::uri::AMQPUri;
 use tokio::{sync::watch, time::timeout};
 
-#[doc(hidden)]
 pub use self::topology::{QueueArgument, queue_arguments};
 use self::{
     consumer::AmqpConsumer,
@@ -90,17 +89,7 @@ impl AmqpBroker {
     ///
     /// With `amqps`, the server needs a certificate from an authority in the file `?cacertfile=PATH`, or else one that
     /// `tls` trusts. Without a virtual host, `/` is used, which can also be written as `%2f`. Needs a tokio runtime.
-    pub fn open(url: &str, queue: &str, tls: Tls) -> Result<Self, BrokerError> {
-        Self::open_with_exchange(url, queue, None, tls)
-    }
-
-    /// See [`super::open_with_exchange`].
-    pub(super) fn open_with_exchange(
-        url: &str,
-        queue: &str,
-        exchange: Option<&str>,
-        tls: Tls,
-    ) -> Result<Self, BrokerError> {
+    pub(super) fn open(url: &str, queue: &str, exchange: Option<&str>, tls: Tls) -> Result<Self, BrokerError> {
         let uris = address::parse(url)?;
         let tls = address::own_trust(url)?.unwrap_or(tls);
         let topology = Topology::new(queue)?.with_exchange(exchange)?;
@@ -284,7 +273,8 @@ mod tests {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
         drop(listener);
-        let broker = AmqpBroker::open(&format!("amqp://127.0.0.1:{port}"), "items", Tls::new(None).unwrap()).unwrap();
+        let broker =
+            AmqpBroker::open(&format!("amqp://127.0.0.1:{port}"), "items", None, Tls::new(None).unwrap()).unwrap();
         assert!(matches!(broker.health(), Err(BrokerError::Disconnected(_))));
         let message = Message { id: "1".into(), content_type: "text/plain".into(), body: "x".into() };
         assert!(matches!(broker.publish(&message).await, Err(BrokerError::Disconnected(_))));

@@ -22,14 +22,12 @@ pub async fn check(url: &str, queue: &str, tls: &Tls, consumes: bool) -> Vec<Fin
 /// Returns why all hosts of a RabbitMQ refuse a role's login or its queues. Returns none if waiting may help: a host does
 /// not answer, or accepts both. Like a role, it declares queues that are missing.
 #[cfg(feature = "amqp")]
-#[doc(hidden)]
 pub async fn refusal(url: &str, queue: &str, tls: &Tls) -> Option<String> {
     super::amqp::refusal::refusal(url, queue, tls).await
 }
 
 /// Returns why the queue in a RabbitMQ is down. Returns none if it works, or if that cannot be found out.
 #[cfg(feature = "amqp")]
-#[doc(hidden)]
 pub async fn queue_failure(url: &str, queue: &str, tls: &Tls) -> Option<crate::finding::Flaw> {
     super::amqp::check::queue_failure(url, queue, tls).await
 }

@@ -408,8 +408,7 @@ impl EventLoop {
                 round_trip: contact.round_trip.map(Into::into),
             })
         });
-        let tenures = self.tenures.latest().into_iter().map(Into::into).collect();
-        Inspection { is_paused: self.is_paused, contacts: contacts.collect(), tenures }
+        Inspection { is_paused: self.is_paused, contacts: contacts.collect() }
     }
 
     fn set_paused(&mut self, is_paused: bool) -> Result<(), CommandError> {

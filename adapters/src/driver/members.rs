@@ -44,7 +44,7 @@ impl Commander {
         parse_port(address).ok_or(DriverError::Address(id))?;
 
         let (_, names) = watch::channel([(id, address.to_owned())].into());
-        let addresses = udp::resolve_for(self.listen, names);
+        let addresses = udp::resolve(self.listen, names);
         self.ask(|answer| Request::Route { id, addresses, answer }).await
     }
 

@@ -135,7 +135,7 @@ impl Driver {
         let stored = Store::open(&settings.state_file)?;
 
         let (_, names) = watch::channel(settings.addresses);
-        let addresses = udp::resolve_for(socket.local_addr().map_err(DriverError::Start)?, names);
+        let addresses = udp::resolve(socket.local_addr().map_err(DriverError::Start)?, names);
         let driver = Self::spawn(config, stored, socket, Addresses::Configured(addresses))?;
         if settings.expects_work {
             driver.commander.report(WorkReport::CallExpected)?;

@@ -11,7 +11,7 @@ use std::{
 use symphony_raft::NodeId;
 use tokio::sync::oneshot;
 
-use super::{Commander, DriverError, EndCode, Request, Tenure, TenureReport};
+use super::{Commander, DriverError, EndCode, Request, TenureReport};
 use crate::{
     store::{self, State, Store},
     task,
@@ -24,8 +24,6 @@ pub struct Inspection {
     pub is_paused: bool,
     /// The peers that were heard since the start.
     pub contacts: Vec<PeerContact>,
-    /// The latest leaders since the start, the oldest first. [`Commander::tenures`] returns them with codes.
-    pub tenures: Vec<Tenure>,
 }
 
 /// The latest message from a peer.

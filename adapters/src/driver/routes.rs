@@ -15,10 +15,7 @@ use std::{collections::BTreeMap, io, net::SocketAddr};
 use symphony_raft::{Duration, Instant, NodeId};
 use tokio::{net::UdpSocket, sync::watch};
 
-use crate::{
-    dual_stack,
-    udp::{AddressBook, Candidates},
-};
+use crate::{dual_stack, udp::Candidates};
 
 /// How long the source of a datagram serves as the address of its sender.
 const SOURCE_LIFETIME: Duration = Duration::from_secs(10);
@@ -34,8 +31,6 @@ pub(super) type Resolved = watch::Receiver<BTreeMap<NodeId, Candidates>>;
 
 /// The addresses of the members.
 pub(super) enum Addresses {
-    /// The program has chosen one for each.
-    Chosen(watch::Receiver<AddressBook>),
     /// Each has one for IPv4, one for IPv6, or both.
     Resolved(Resolved),
     /// Like `Resolved`, for names from [`super::Settings`]. Nobody keeps these names up to date, so a member that sends
@@ -139,10 +134,8 @@ impl Routes {
 
     fn known(&self, id: NodeId) -> Option<Candidates> {
         let look_up = |book: &Resolved| book.borrow().get(&id).copied();
-        self.added.get(&id).and_then(look_up).or_else(|| match &self.addresses {
-            Addresses::Chosen(book) => book.borrow().get(&id).map(|address| [Some(*address), None]),
-            Addresses::Resolved(book) | Addresses::Configured(book) => look_up(book),
-        })
+        let (Addresses::Resolved(book) | Addresses::Configured(book)) = &self.addresses;
+        self.added.get(&id).and_then(look_up).or_else(|| look_up(book))
     }
 }
 

@@ -37,7 +37,6 @@ pub(super) const NOT_BEGUN: Motive =
 /// The leadership of one node in one term.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "http", derive(serde::Serialize, serde::Deserialize, schemars::JsonSchema))]
-// In JSON it is a `Tenure` with one more field, so each of the two reads the other.
 #[cfg_attr(feature = "http", schemars(rename = "Tenure"))]
 #[non_exhaustive]
 pub struct TenureReport {
@@ -51,31 +50,9 @@ pub struct TenureReport {
     pub takeover: Option<Takeover>,
     /// How it ended. Only the leader knows, and not after a crash.
     pub end: Option<TenureEnd>,
-    /// The reason of `end` as a code. Nodes of release 0.1 give none.
+    /// The reason of `end` as a code.
     #[cfg_attr(feature = "http", serde(default, skip_serializing_if = "Option::is_none"))]
     pub end_code: Option<EndCode>,
-}
-
-/// A [`TenureReport`] without the code of its end.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[cfg_attr(feature = "http", derive(serde::Serialize, serde::Deserialize, schemars::JsonSchema))]
-pub struct Tenure {
-    /// The term.
-    pub term: u64,
-    /// The leader.
-    pub leader: u16,
-    /// When the leader became known, in milliseconds since the Unix epoch.
-    pub began_ms: i64,
-    /// How it began. Only the leader knows.
-    pub takeover: Option<Takeover>,
-    /// How it ended. Only the leader knows, and not after a crash.
-    pub end: Option<TenureEnd>,
-}
-
-impl From<TenureReport> for Tenure {
-    fn from(TenureReport { term, leader, began_ms, takeover, end, end_code: _ }: TenureReport) -> Self {
-        Self { term, leader, began_ms, takeover, end }
-    }
 }
 
 /// How a node became leader. Its own monotonic clock measures the times.

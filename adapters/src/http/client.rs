@@ -85,11 +85,6 @@ pub fn for_outside_servers(tls: &Tls) -> reqwest::Result<Client> {
     builder.pool_max_idle_per_host(0).user_agent(concat!("symphony/", env!("CARGO_PKG_VERSION"))).build()
 }
 
-/// Trusts Mozilla's list of certificate authorities.
-pub fn default_tls() -> Result<Tls, ClientError> {
-    Tls::new(None).map_err(|error| ClientError::Unavailable(error.to_string()))
-}
-
 /// Sends a request.
 // The futures that every request awaits are boxed, or the compiler would generate their code again for each caller.
 pub fn send(request: RequestBuilder) -> BoxFuture<'static, Result<Response, ClientError>> {

@@ -66,21 +66,12 @@ pub enum ProxyError {
     /// The other server cannot be reached.
     #[error("cannot be reached: {0}")]
     Unreachable(String),
-    /// Too many requests are on their way.
-    #[deprecated(since = "0.2.0", note = "it is never returned: the server limits its connections")]
-    #[error("too many requests are on their way")]
-    Busy,
 }
 
 impl Proxy {
-    /// Returns a proxy that trusts Mozilla's certificate authorities, for clients that use plain HTTP. It passes
-    /// redirects and compressed bodies on as they are.
-    pub fn new() -> Result<Self, ClientError> {
-        Self::with_tls(&client::default_tls()?, "http")
-    }
-
     /// Returns a proxy that trusts the certificate authorities of `tls`. `scheme` is that of the clients' URLs.
-    pub fn with_tls(tls: &Tls, scheme: &'static str) -> Result<Self, ClientError> {
+    /// It passes redirects and compressed bodies on as they are.
+    pub fn new(tls: &Tls, scheme: &'static str) -> Result<Self, ClientError> {
         Ok(Self { client: client::build(builder(), tls)?, scheme })
     }
 
@@ -178,7 +169,7 @@ mod tests {
 
     /// Starts a server that forwards all requests to `origin`.
     async fn proxy_to(origin: String) -> (String, AbortOnDropHandle<()>) {
-        let proxy = Proxy::new().unwrap();
+        let proxy = Proxy::new(&Tls::new(None).unwrap(), "http").unwrap();
         let forward = move |request: Request| {
             let proxy = proxy.clone();
             let origin = origin.clone();
@@ -275,10 +266,10 @@ mod tests {
         let origin = format!("http://{}", listener.local_addr().unwrap());
         drop(listener);
         let request = Request::get("/app/").body(Body::empty()).unwrap();
-        let error = Proxy::new().unwrap().forward(&origin, request).await.unwrap_err();
+        let error = Proxy::new(&Tls::new(None).unwrap(), "http").unwrap().forward(&origin, request).await.unwrap_err();
         assert!(matches!(error, ProxyError::Unreachable(_)), "{error}");
         let request = Request::get("/app/%2e%2e/v1/items").body(Body::empty()).unwrap();
-        let error = Proxy::new().unwrap().forward(&origin, request).await.unwrap_err();
+        let error = Proxy::new(&Tls::new(None).unwrap(), "http").unwrap().forward(&origin, request).await.unwrap_err();
         assert!(matches!(error, ProxyError::Target(TargetError::Ambiguous)), "{error}");
     }
 }

@@ -76,7 +76,6 @@ impl Refusal {
 
     /// Returns whether an error of the database or the queue has the code of a refusal. Such an error reaches other
     /// processes only as text, in a report on health.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_quoted_in(error: &str) -> bool {
         error.contains(CODE)

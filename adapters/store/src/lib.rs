@@ -30,7 +30,7 @@
 //!
 //! A module uses only those above it, except that some call `prices`.
 //!
-//! This crate promises nothing to other programs. They use `symphony-adapters`.
+//! This crate promises nothing to other programs.
 
 mod confirmed;
 

@@ -1,7 +1,4 @@
 //! What the publisher of an item is told about its message.
-//!
-//! [`ItemsResponse`](super::ItemsResponse) and [`ItemResult`](super::ItemResult) are the same without the later fields.
-//! They are released, and cannot get any.
 
 use std::ops::Range;
 

@@ -15,7 +15,7 @@
 //! If retention has deleted that file, the whole list must be the same. A correction is in no summary, and not among
 //! the largest falls.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -23,10 +23,8 @@ use serde_json::{Number, Value};
 
 use super::{Change, ChangeKind};
 use crate::{
-    api::ItemsRequest,
     item::Money,
     number::{NumberText, Separator},
-    records::Incoming,
     stock,
 };
 
@@ -68,19 +66,6 @@ pub enum Cause {
     /// The source may have changed, too.
     #[serde(other)]
     Unknown,
-}
-
-/// Body of `POST /v1/items`.
-// `ItemsRequest` is the same without `readings`. It is released, and cannot get a field.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "ItemsRequest")]
-pub struct ItemBatch {
-    /// 1 to 500 items, each with an idempotency key.
-    #[schemars(length(min = 1, max = ItemsRequest::ENTRIES_MAX))]
-    pub items: Vec<Incoming>,
-    /// The member `reading` of the messages that have one, by their ids.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub readings: BTreeMap<String, ItemReading>,
 }
 
 impl ItemReading {

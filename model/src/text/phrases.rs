@@ -22,7 +22,6 @@ impl Phrases {
     }
 
     /// Returns the phrases of some meanings in `words.txt`. Their names may change in any release.
-    #[doc(hidden)]
     pub const fn from_meanings(meanings: &'static [&'static str]) -> Self {
         Self { list: "", meanings, buckets: OnceLock::new() }
     }

@@ -17,7 +17,6 @@ static TABLE: LazyLock<BTreeMap<&str, Vec<Row>>> = LazyLock::new(|| {
 });
 
 /// Returns the phrases of a meaning in all languages. The names of the meanings may change in any release.
-#[doc(hidden)]
 pub fn phrases_for(meaning: &str) -> impl Iterator<Item = &'static str> + use<> {
     debug_assert!(TABLE.contains_key(meaning), "words.txt lacks [{meaning}]");
     let rows = TABLE.get(meaning).into_iter().flatten();

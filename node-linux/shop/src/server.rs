@@ -38,13 +38,12 @@ pub async fn serve(
 #[must_use]
 pub fn site(url: &str) -> config::Site {
     let url = url.trim_end_matches('/');
-    let field = |selector: &str, attribute: Option<&str>, kind, required| {
-        let mut field = config::Field::default();
-        field.selector = Some(selector.to_owned());
-        field.attribute = attribute.map(str::to_owned);
-        field.kind = kind;
-        field.required = required;
-        field
+    let field = |selector: &str, attribute: Option<&str>, kind, required| config::Field {
+        selector: Some(selector.to_owned()),
+        attribute: attribute.map(str::to_owned),
+        kind,
+        required,
+        ..config::Field::default()
     };
     let fields = [
         ("name", field("h1", None, config::FieldKind::Text, true)),

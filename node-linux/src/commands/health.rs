@@ -178,7 +178,7 @@ impl Process {
             }
 
             if let Some(LocalRole { role, base_url, .. }) = &self.role {
-                let client = WebClient::with_tls(tls, bearer.cloned())?;
+                let client = WebClient::new(tls, bearer.cloned())?;
                 let search = refusal::find(*role, &client, base_url, config, tls);
                 if let Ok(Some(reason)) = timeout_at(deadline.into(), search).await {
                     return Err(HealthError::Refused(one_line(&reason)));

@@ -92,7 +92,7 @@ pub(super) fn client(url: Option<&ServerUrl>, config: &Config) -> Result<(WebCli
     let url = url.or_else(|| dev.as_ref()?.manager.clone());
     let url = url.unwrap_or_else(|| config.local_url(config.manager.listen));
     // Without a token, the manager answers that it needs one.
-    Ok((WebClient::with_tls(&config.tls.client()?, Running::bearer_for(&url, dev, config))?, url))
+    Ok((WebClient::new(&config.tls.client()?, Running::bearer_for(&url, dev, config))?, url))
 }
 
 /// Returns whether a configuration is that of a manager.

@@ -97,10 +97,10 @@ impl NodeTarget {
             let dev = Running::find(config);
             let dev_urls = dev.as_ref().map(|dev| dev.nodes.as_slice()).unwrap_or_default();
             let url = match &self.url {
-                Some(url) => complete(&WebClient::with_tls(&tls, None)?, config, url).await?,
-                None => find_node(&WebClient::with_tls(&tls, None)?, config, dev_urls).await?,
+                Some(url) => complete(&WebClient::new(&tls, None)?, config, url).await?,
+                None => find_node(&WebClient::new(&tls, None)?, config, dev_urls).await?,
             };
-            Ok((WebClient::with_tls(&tls, Running::bearer_for(&url, dev, config))?, url))
+            Ok((WebClient::new(&tls, Running::bearer_for(&url, dev, config))?, url))
         })
     }
 }

@@ -23,7 +23,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 pub(super) struct LogQueue(Arc<SharedLines>);
 
 /// Waits for the rest of the log when it is dropped.
-pub(crate) struct QueueFlush(LogQueue);
+pub struct QueueFlush(LogQueue);
 
 #[derive(Default)]
 struct SharedLines {

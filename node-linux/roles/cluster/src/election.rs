@@ -135,7 +135,7 @@ pub async fn launch(
     } else {
         let bearer = api.bearer().ok();
         let has_token = bearer.is_some();
-        let client = WebClient::with_tls(tls, bearer).map_err(JoinError::from)?;
+        let client = WebClient::new(tls, bearer).map_err(JoinError::from)?;
         let saved_origin = Some(state.document().origin()).filter(|origin| *origin != 0);
         match (Newcomer { book, client, has_token, saved_id, saved_origin }).enter().await? {
             Entry::Found(id) => {

@@ -77,7 +77,7 @@ impl FaultWatch {
         tasks: &mut Tasks,
         stop: &CancellationToken,
     ) -> Result<Self, ManagerError> {
-        let client = WebClient::with_tls(tls, Some(bearer.clone()))?;
+        let client = WebClient::new(tls, Some(bearer.clone()))?;
         let outside_tls = tls.with_public_authorities().map_err(|error| ClientError::Unavailable(error.to_string()))?;
         let watch = Self {
             log: watch::Sender::new(

@@ -99,7 +99,7 @@ pub async fn run(
     let mailer = mailer(&config.mail, &tls)?;
     let bearer = config.api.bearer()?;
     let exchange = config.broker.exchange.as_deref();
-    let broker = broker::open_with_exchange(config.broker.url.expose(), &config.broker.queue, exchange, &tls).await?;
+    let broker = broker::open(config.broker.url.expose(), &config.broker.queue, exchange, &tls).await?;
 
     // The operator must hear of a database that never answers, and see the pages meanwhile.
     let state_file = Some(config.manager.state.clone());
@@ -114,7 +114,7 @@ pub async fn run(
         sent_mails: fault_mails.clone(),
     };
     let running = Running::watching_faults(settings)?;
-    let proxy = Proxy::with_tls(&tls, listener.scheme()).map_err(ManagerError::from)?;
+    let proxy = Proxy::new(&tls, listener.scheme()).map_err(ManagerError::from)?;
     let pages = LivePages::new(&config, KnownLeader::new(), proxy, &bearer).router_while_starting();
     let routes = pages.merge(running.faults.router());
     let opened = open_database(&config, &tls, &health, routes, listener, &shutdown).await?;

@@ -331,7 +331,7 @@ pub(crate) async fn drained(shutdown: &CancellationToken) {
 mod tests {
     use std::path::Path;
 
-    use symphony_adapters::{http::Health, smtp::MailSettings};
+    use symphony_adapters::{http::Health, smtp::MailSettings, tls::Tls};
     use symphony_model::records::{Leader, MailText};
 
     use super::*;
@@ -359,7 +359,7 @@ mod tests {
         Mails {
             wake: Arc::default(),
             database: Store::open(&database, None).await.unwrap(),
-            mailer: Arc::new(Mailer::new(&settings).unwrap()),
+            mailer: Arc::new(Mailer::new(&settings, &Tls::new(None).unwrap(), None).unwrap()),
             known_leader: KnownLeader::new(),
             health: Health::new().dependency("mail"),
         }

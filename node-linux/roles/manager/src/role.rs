@@ -128,7 +128,7 @@ impl ManagerRole {
         shutdown: &CancellationToken,
     ) -> Result<(), ManagerError> {
         let Running { tasks, stop, faults } = running;
-        let client = WebClient::with_tls(&self.tls, Some(self.bearer.clone()))?;
+        let client = WebClient::new(&self.tls, Some(self.bearer.clone()))?;
         let known_leader = KnownLeader::new();
         let check = WriteCheck {
             client: client.clone(),
@@ -368,7 +368,7 @@ impl Startup {
         let ManagerRole { config, database, bearer, tls, health, .. } = &self.role;
         let leader_api = self.role.leader_api;
 
-        let proxy = Proxy::with_tls(tls, listener.scheme())?;
+        let proxy = Proxy::new(tls, listener.scheme())?;
         let live = LivePages::new(config, self.known_leader.clone(), proxy.clone(), bearer);
         let known_leader = self.known_leader.clone();
         let forwarder = Forwarder { known_leader, mode: config.manager.route, proxy, check, any_node: live.clone() };

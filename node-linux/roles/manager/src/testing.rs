@@ -9,6 +9,7 @@ use symphony_adapters::{
     driver::Status,
     http::Bearer,
     lease::{BootTime, Lease},
+    tls::Tls,
 };
 use symphony_client::WebClient;
 use symphony_raft::{DocumentVersion, NodeId, Role};
@@ -20,7 +21,7 @@ pub(crate) fn bearer() -> Bearer {
 
 /// Returns a client with the token.
 pub(crate) fn client() -> WebClient {
-    WebClient::new(bearer()).unwrap()
+    WebClient::new(&Tls::new(None).unwrap(), Some(bearer())).unwrap()
 }
 
 /// Returns the status of node 1 while it leads `term`, as its election would report it.

@@ -18,6 +18,7 @@ use symphony_adapters::{
     ftp_server::{FtpServer, FtpServerSettings},
     http::{ClientError, health::DependencyStatus, serve},
     smtp::MailSettings,
+    tls::Tls,
 };
 use symphony_model::records::{Leader, MailOutcome, NewFile, Token};
 use symphony_routes::ManagerError;
@@ -110,7 +111,7 @@ impl RunningManager {
             leader_api: symphony_web::leader_api,
             broker: with.broker.unwrap_or_else(|| Arc::new(broker.clone())),
             database: database.clone(),
-            mailer: with.mail.then(|| Mailer::new(&mail).unwrap()),
+            mailer: with.mail.then(|| Mailer::new(&mail, &Tls::new(None).unwrap(), None).unwrap()),
             bearer: testing::bearer(),
             tls: Tls::new(None).unwrap(),
             health: health.clone(),

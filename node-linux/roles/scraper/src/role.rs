@@ -48,7 +48,7 @@ pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), Role
     let (listener, tls) = listen::open("scraper.operations", config.scraper.operations, &config).await?;
     let health = Health::new();
     let exchange = config.broker.exchange.as_deref();
-    let broker = broker::open_with_exchange(config.broker.url.expose(), &config.broker.queue, exchange, &tls).await?;
+    let broker = broker::open(config.broker.url.expose(), &config.broker.queue, exchange, &tls).await?;
     let probe = task::spawn(probe(broker.clone(), tls.expiries(), health.clone()));
     let stopped = CancellationToken::new();
     let (progress, seen) = watch::channel(Progress::default());

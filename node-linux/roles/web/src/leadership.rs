@@ -17,8 +17,6 @@ mod promotion;
 #[cfg(test)]
 pub(crate) mod testing;
 
-use std::{fmt::Debug, panic::RefUnwindSafe, sync::Arc};
-
 use symphony_adapters::{driver::Status, http::Health, lease::BootTime};
 use symphony_client::WebClient;
 use symphony_cluster::{
@@ -86,21 +84,12 @@ pub struct PromotionConfig {
 #[derive(Clone, Debug)]
 pub struct LeadershipHandle {
     /// The election, as the task that promotes this node sees it.
-    pub election: watch::Receiver<Status>,
-    /// The source of the election's status, if `election` is only a copy that may be late. It is then read instead of
-    /// `election`.
-    pub original: Option<Arc<dyn StatusSource>>,
+    pub(crate) election: watch::Receiver<Status>,
     /// The leader at the fence, as this node last saw it.
-    pub fence: watch::Receiver<Option<Leader>>,
+    pub(crate) fence: watch::Receiver<Option<Leader>>,
     /// Whether this node has found that no other cluster uses the database.
     pub(crate) is_database_free: watch::Receiver<bool>,
     fenced: mpsc::Sender<Token>,
-}
-
-/// An election that is not run by a driver.
-pub trait StatusSource: Debug + RefUnwindSafe + Send + Sync {
-    /// Returns its state right now.
-    fn status(&self) -> Status;
 }
 
 impl LeadershipHandle {
@@ -110,19 +99,16 @@ impl LeadershipHandle {
         self.current_at(BootTime::now())
     }
 
-    /// Returns whether `node` is a member. An election without a driver names no members, and every node counts.
+    /// Returns whether `node` is a member.
     pub(crate) fn is_member(&self, node: u16) -> bool {
-        let members = &self.election.borrow().members;
-        members.is_empty() || members.iter().any(|member| member.id.0 == node)
+        self.election.borrow().members.iter().any(|member| member.id.0 == node)
     }
 
     fn current_at(&self, now: BootTime) -> Leadership {
         // Without its driver, a node does not hear of the next leader.
         let is_running = self.election.has_changed().is_ok();
         let fence = self.fence.borrow().clone();
-        let view = self.original.as_deref().map(StatusSource::status);
         let status = self.election.borrow();
-        let status = view.as_ref().unwrap_or(&status);
         let leader = status.leader.map(|leader| leader.0);
         // A fence of another term says nothing about this one.
         let fence = fence.filter(|at| at.token.term == status.term && Some(at.token.holder) == leader);
@@ -149,9 +135,7 @@ impl Standings for LeadershipHandle {
     fn standing(&self) -> Standing {
         let now = BootTime::now();
         let leadership = self.current_at(now);
-        let view = self.original.as_deref().map(StatusSource::status);
         let status = self.election.borrow();
-        let status = view.as_ref().unwrap_or(&status);
         let is_promoted = leadership.promoted.is_some() && status.term == leadership.term;
         Standing {
             node: leadership.me,

@@ -86,7 +86,7 @@ impl WebNode {
         // Opening the database migrates it, so the checks that could refuse the start come first.
         let prepared = election::prepare(&config.node).await.map_err(NodeError::from)?;
         let prepared = prepared.founding_if(!matches!(setup, Setup::Member));
-        let proxy = Proxy::with_tls(tls, listener.scheme()).map_err(NodeError::from)?;
+        let proxy = Proxy::new(tls, listener.scheme()).map_err(NodeError::from)?;
         let (opened, front) = match setup {
             Setup::Standalone(database, front) => (Some((*database, listener)), Some(front)),
             _ => {

@@ -32,7 +32,7 @@ impl MailAccount {
 
     /// Returns a mailer. It keeps its token, so use it for more than one mail.
     pub fn mailer(&self, tls: &Tls) -> Result<Mailer, MailSettingsError> {
-        Mailer::with_tokens(&self.settings, tls, self.tokens(tls))
+        Mailer::new(&self.settings, tls, self.tokens(tls))
     }
 
     /// Tries login, sender and each recipient, and sends no mail.

@@ -7,7 +7,7 @@ use std::{
 
 use symphony_adapters::task;
 use tokio::signal::unix::{SignalKind, signal};
-use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
+use tokio_util::sync::CancellationToken;
 
 /// Exit codes after a signal: 128 plus its number.
 const EXIT_SIGNAL: i32 = 128;
@@ -68,11 +68,6 @@ impl Shutdown {
         self.token.cancelled().await;
     }
 
-    /// Like [`Shutdown::requested`], as a future that owns its data.
-    pub fn requested_owned(&self) -> WaitForCancellationFutureOwned {
-        self.token.clone().cancelled_owned()
-    }
-
     /// Returns a child, which can also be triggered alone.
     #[must_use]
     pub fn child(&self) -> Self {
@@ -99,6 +94,5 @@ mod tests {
         assert!(first.is_requested() && !parent.is_requested() && !second.is_requested());
         parent.request();
         second.requested().await;
-        second.requested_owned().await;
     }
 }

@@ -53,7 +53,7 @@ pub(super) fn show_servers(error: &HealthError, loaded: &Loaded) -> ExitCode {
 async fn first_report(config: &Config, tls: &Tls) -> Result<PipelineReport, HealthError> {
     let mut errors = Vec::new();
     for url in manager_urls(config) {
-        let client = WebClient::with_tls(tls, Running::bearer_for(&url, Running::find(config), config))?;
+        let client = WebClient::new(tls, Running::bearer_for(&url, Running::find(config), config))?;
         match client.pipeline(&url).await {
             Ok(report) => return Ok(report),
             Err(error) => errors.push(format!("{url}: {}", explain(&error))),

@@ -12,7 +12,7 @@ use crate::{commands::manager::RequestError, data_folder::running::Running, outp
 pub(super) async fn missing_database(urls: &[String], config: &Config) -> Result<Option<String>, RequestError> {
     let tls = config.tls.client()?;
     let ask = async |url: &String| {
-        let client = WebClient::with_tls(&tls, Running::bearer_for(url, Running::find(config), config)).ok()?;
+        let client = WebClient::new(&tls, Running::bearer_for(url, Running::find(config), config)).ok()?;
         client.health_with_token(url).await.ok()?.error_of(DATABASE)
     };
     let answers = join_all(urls.iter().map(ask)).await;

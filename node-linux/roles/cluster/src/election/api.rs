@@ -126,7 +126,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use serde_json::Value;
-    use symphony_adapters::{driver::Driver, http, store::Store, udp};
+    use symphony_adapters::{driver::Driver, http, store::Store, tls::Tls, udp};
     use symphony_raft::{ClusterId, Config, Key, KeyRing, Member, Timing};
     use symphony_test_support::{in_time, until};
     use tokio::net::TcpListener;
@@ -177,14 +177,14 @@ mod tests {
             let members = [1, 2, 3].map(Member::voter);
             let config = Config::new(ClusterId([9; 16]), NodeId(id), &members, TIMING, keys, 1).unwrap();
             let store = Store::open(&folder.join(format!("{id}.state"))).unwrap();
-            let driver = Driver::start(config, store, socket, udp::resolve(names.clone())).unwrap();
+            let driver = Driver::start_with_names(config, store, socket, watch::channel(names.clone()).1).unwrap();
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let url = format!("http://{}", listener.local_addr().unwrap());
             let book = AddressBook::new(&symphony_config::Node::default(), "http", 0, None);
             let router = router(driver.commander(), driver.status(), book, Bearer::new(TOKEN).ok());
             tokio::spawn(http::serve(listener, router, CancellationToken::new()));
             // Installs the provider of TLS that every client needs.
-            symphony_client::WebClient::new(Bearer::new(TOKEN).unwrap()).unwrap();
+            symphony_client::WebClient::new(&Tls::new(None).unwrap(), Some(Bearer::new(TOKEN).unwrap())).unwrap();
             let client = reqwest::Client::builder().no_proxy().build().unwrap();
             nodes.insert(u64::from(id), ApiNode { driver, url, client });
         }

@@ -28,8 +28,7 @@ pub async fn may_found(config: &config::Config, listen: SocketAddr) -> bool {
         return true;
     }
 
-    let Some(client) =
-        config.tls.client().ok().and_then(|tls| WebClient::with_tls(&tls, config.api.bearer().ok()).ok())
+    let Some(client) = config.tls.client().ok().and_then(|tls| WebClient::new(&tls, config.api.bearer().ok()).ok())
     else {
         return false;
     };

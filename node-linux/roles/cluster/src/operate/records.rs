@@ -38,17 +38,11 @@ pub struct LeaderChange {
 pub(super) struct Records(BTreeMap<u64, TenureReport>);
 
 impl Records {
-    /// Adds tenures, and returns whether any was new. A leader's own record wins over those of its followers,
-    /// and over a copy without the code, which a node of release 0.1 has passed on.
+    /// Adds tenures, and returns whether any was new. A leader's own record wins over those of its followers.
     pub(super) fn merge(&mut self, tenures: impl IntoIterator<Item = TenureReport>) -> bool {
         // Of two records of one term, the higher rank wins: the more complete record, and then the earlier beginning.
         let rank = |tenure: &TenureReport| {
-            (
-                tenure.end.is_some(),
-                tenure.end_code.is_some(),
-                tenure.takeover.is_some(),
-                std::cmp::Reverse(tenure.began_ms),
-            )
+            (tenure.end.is_some(), tenure.takeover.is_some(), std::cmp::Reverse(tenure.began_ms))
         };
         let mut has_changed = false;
         for mut tenure in tenures {
@@ -116,7 +110,6 @@ fn change(old: Option<&TenureReport>, new: &TenureReport) -> LeaderChange {
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
-    use symphony_adapters::driver::Tenure;
 
     use super::*;
 
@@ -160,17 +153,6 @@ mod tests {
         ] {
             let tenures = old.map(|old| tenure(1, 1, &[old])).into_iter().chain([tenure(2, leader, &[new])]);
             assert_eq!(codes(tenures), [json!(code), Value::Null], "{old:?}, {new}");
-        }
-    }
-
-    #[test]
-    fn a_code_survives_the_copy_that_a_node_of_release_0_1_passes_on() {
-        let own = tenure(1, 1, &[&ended(), &json!({ "end_code": "stopped" })]);
-        let released: Tenure = serde_json::from_value(json!(own)).unwrap();
-        assert_eq!(released, own.clone().into());
-        let copy: TenureReport = serde_json::from_value(json!(released)).unwrap();
-        for [first, second] in [[own.clone(), copy.clone()], [copy, own]] {
-            assert_eq!(codes([first, second, tenure(2, 2, &[])]), ["stepped_down", "stopped"]);
         }
     }
 

@@ -25,7 +25,7 @@ pub(crate) struct ScraperPreviews {
 impl ScraperPreviews {
     pub(crate) fn new(urls: Vec<String>, tls: &Tls, api_token: &Bearer) -> Result<Self, ClientError> {
         let bearer = Bearer::new(&access::preview_token(api_token)).ok();
-        Ok(Self { urls, client: WebClient::with_tls(tls, bearer)? })
+        Ok(Self { urls, client: WebClient::new(tls, bearer)? })
     }
 
     /// Returns the preview of the first scraper that answers, or else the manager's `own`.

@@ -2,7 +2,7 @@
 
 use futures_util::FutureExt as _;
 use symphony_adapters::broker::{Consumer, Delivery};
-use symphony_model::{api::ItemsRequest, item::weight::Weight, run::RunMessage};
+use symphony_model::{api::ItemBatch, item::weight::Weight, run::RunMessage};
 
 use super::entry::{Content, Entry};
 
@@ -41,7 +41,7 @@ pub(super) struct Batcher {
 impl Batcher {
     pub(super) fn new(consumer: Box<dyn Consumer>, prefetch: u16) -> Self {
         // The prefetch must have room for two batches, so that their uploads can overlap.
-        let len_max = usize::from(prefetch).div_ceil(2).min(ItemsRequest::ENTRIES_MAX);
+        let len_max = usize::from(prefetch).div_ceil(2).min(ItemBatch::ENTRIES_MAX);
         Self { consumer, batch: Batch::default(), len_max }
     }
 

@@ -102,7 +102,7 @@ pub(super) enum Request<'a> {
     Runs(RunBatch),
 }
 
-/// An [`ItemBatch`](symphony_model::change::reading::ItemBatch) whose items are JSON already.
+/// An [`ItemBatch`](symphony_model::api::ItemBatch) whose items are JSON already.
 #[derive(Serialize)]
 pub(super) struct TextBatch<'a> {
     items: Vec<TextEntry<'a>>,

@@ -118,7 +118,10 @@ fn id_from_words(reason: &str) -> String {
 mod tests {
     use std::sync::Arc;
 
-    use symphony_adapters::broker::{self, Message};
+    use symphony_adapters::{
+        broker::{self, Message},
+        tls::Tls,
+    };
     use symphony_model::item::Item;
     use symphony_store::Store;
 
@@ -180,7 +183,7 @@ mod tests {
     async fn the_fault_follows_a_letter_that_takes_the_place_of_another() {
         let folder = tempfile::tempdir().unwrap();
         let url = |file| format!("sqlite:{}", folder.path().join(file).display());
-        let queue = broker::open(&url("queue.db"), "items").await.unwrap();
+        let queue = broker::open(&url("queue.db"), "items", None, &Tls::new(None).unwrap()).await.unwrap();
         let database = Store::open(&url("symphony.db"), None).await.unwrap();
         let (letters, _) = LetterStore::new(Arc::clone(&queue), database);
         let message = Message { id: "m".into(), content_type: "text/plain".into(), body: "text".into() };

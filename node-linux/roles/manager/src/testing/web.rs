@@ -16,7 +16,10 @@ use axum::{
 use symphony_adapters::http::{Health, Problem, health::Report};
 use symphony_faults::STORAGE;
 use symphony_model::{
-    api::{FileResponse, ItemResult, ItemsRequest, ItemsResponse, LeaderInfo, TERM_HEADER},
+    api::{
+        FileResponse, ItemBatch, LeaderInfo, TERM_HEADER,
+        receipt::{Receipt, Receipts},
+    },
     records::{Leader, Outcome, Token},
     run::{RunBatch, RunMessage, RunResponse},
 };
@@ -154,7 +157,7 @@ async fn readiness(State((_, script)): State<SharedScript>) -> Report {
 async fn items(
     State((_, script)): State<SharedScript>,
     headers: HeaderMap,
-    Json(request): Json<ItemsRequest>,
+    Json(request): Json<ItemBatch>,
 ) -> Response {
     let mut ids: Vec<String> = request.items.iter().map(|item| item.message_id.clone()).collect();
     let asked = headers[TERM_HEADER].to_str().unwrap().parse().unwrap();
@@ -204,8 +207,9 @@ async fn items(
         }
         Mood::HangUp => panic!("this closes the connection"),
     };
-    let results = ids.into_iter().map(|message_id| ItemResult { message_id, outcome }).collect();
-    Json(ItemsResponse { term, results }).into_response()
+    let results =
+        ids.into_iter().map(|message_id| Receipt { message_id, outcome, outdated: false, warning: None }).collect();
+    Json(Receipts { term, results }).into_response()
 }
 
 async fn runs(state: State<SharedScript>, headers: HeaderMap, Json(run): Json<RunMessage>) -> Response {

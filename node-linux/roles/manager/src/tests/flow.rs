@@ -1,5 +1,6 @@
 //! Items, files and mails, from end to end.
 
+use symphony_adapters::tls::Tls;
 use symphony_test_support::eventually;
 
 use super::*;
@@ -45,7 +46,7 @@ async fn a_real_queue_arrives_whole_and_once_although_leader_and_manager_change(
     const ITEMS: usize = 300;
     let queue = TempDir::new().unwrap();
     let url = format!("sqlite:{}", queue.path().join("queue.db").display());
-    let broker = broker::open(&url, "items").await.unwrap();
+    let broker = broker::open(&url, "items", None, &Tls::new(None).unwrap()).await.unwrap();
     for number in 0..ITEMS {
         broker.publish(&message(&format!("m{number:03}"))).await.unwrap();
     }
@@ -81,7 +82,14 @@ async fn an_outdated_message_is_traced_and_is_a_dead_letter_if_it_was_replayed_o
         raw_message(id, item.to_string())
     };
     let queue = TempDir::new().unwrap();
-    let broker = broker::open(&format!("sqlite:{}", queue.path().join("queue.db").display()), "items").await.unwrap();
+    let broker = broker::open(
+        &format!("sqlite:{}", queue.path().join("queue.db").display()),
+        "items",
+        None,
+        &Tls::new(None).unwrap(),
+    )
+    .await
+    .unwrap();
     let stop = CancellationToken::new();
     let running = RunningManager::start(With { broker: Some(Arc::clone(&broker)), ..With::default() }).await;
     web_node(&running.folder, 1, vec![running.url.clone()], &stop).await;

@@ -290,6 +290,8 @@ fn id_of(origin: &impl serde::Serialize) -> String {
 
 #[cfg(test)]
 mod tests {
+    use symphony_adapters::tls::Tls;
+
     use super::*;
 
     /// Returns whether the scraper goes on alone after this result of a request.
@@ -303,7 +305,9 @@ mod tests {
     async fn a_scraper_that_has_stood_still_for_a_lease_waits_for_the_leader() {
         let folder = tempfile::tempdir().unwrap();
         let url = format!("sqlite:{}/queue.db", folder.path().display());
-        let leader = Leader::Queue(symphony_adapters::broker::open(&url, "items").await.unwrap());
+        let leader = Leader::Queue(
+            symphony_adapters::broker::open(&url, "items", None, &Tls::new(None).unwrap()).await.unwrap(),
+        );
         let poller = &mut Poller::new(leader, None, &Scraper::default(), false);
         let silence = || Err(AskError::Unanswered(String::new()));
         let response = || Ok(WorkAnswer::Sites(Vec::new()));

@@ -24,11 +24,11 @@ use symphony_adapters::{
 };
 use symphony_faults::WriteKind;
 use symphony_model::{
+    api::ItemBatch,
     api::{
         TERM_HEADER,
         receipt::{Receipt, Receipts},
     },
-    change::reading::ItemBatch,
     records::{Outcome, Token},
 };
 use symphony_service::{

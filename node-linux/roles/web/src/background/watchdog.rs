@@ -125,7 +125,7 @@ mod tests {
             let members = [1, 2, 3].map(Member::voter);
             let config = Config::new(ClusterId([9; 16]), NodeId(id), &members, ELECTION, keys, 1).unwrap();
             let store = Store::open(&folder.join(format!("{id}.state"))).unwrap();
-            let driver = Driver::start(config, store, socket, udp::resolve(names.clone())).unwrap();
+            let driver = Driver::start_with_names(config, store, socket, watch::channel(names.clone()).1).unwrap();
             let address = "127.0.0.1:0".parse().unwrap();
             let mut node = WatchedNode { driver, address, server: CancellationToken::new() };
             node.serve().await;

@@ -48,7 +48,7 @@ pub(super) trait Fence: Send + Sync + 'static {
 /// The fence in the database. Raising it adds the mail about the new leader to the outbox.
 pub(super) struct DatabaseFence {
     pub(super) database: Store,
-    /// The cluster, which knows its members and its history. Other programs have none.
+    /// The cluster, which knows its members and its history.
     pub(super) cluster: watch::Receiver<Option<Cluster>>,
     pub(super) client: WebClient,
     /// Base URL of this node.
@@ -66,15 +66,7 @@ impl Fence for DatabaseFence {
     }
 
     async fn holder(&self, own_term: u64) -> Result<Option<Holder>, DatabaseError> {
-        let Some(mut holder) = self.database.holder(own_term).await? else { return Ok(None) };
-
-        // Another program brings its own election, and has neither members nor a history by which to know its leaders. So
-        // its higher term takes the fence, as the released library promises.
-        let is_other_program = self.cluster.has_changed().is_err();
-        if is_other_program && holder.leader.token.term <= own_term {
-            holder.is_ambiguous = false;
-        }
-        Ok(Some(holder))
+        self.database.holder(own_term).await
     }
 
     async fn rest(&self) {

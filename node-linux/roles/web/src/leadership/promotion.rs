@@ -56,7 +56,7 @@ pub(super) fn start(
     let (publish, fence) = watch::channel(None);
     let (publish_free, is_database_free) = watch::channel(false);
     let (fenced, reports) = mpsc::channel(REPORTS_MAX);
-    let handle = LeadershipHandle { election: election.clone(), original: None, fence, is_database_free, fenced };
+    let handle = LeadershipHandle { election: election.clone(), fence, is_database_free, fenced };
     let me = election.borrow().id.0;
     let task = Task { me, promoter, holders: HolderWatch::default(), publish, publish_free };
     (handle, task::spawn(task.run(election, reports, shutdown)))

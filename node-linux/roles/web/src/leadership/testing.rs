@@ -6,7 +6,7 @@ use symphony_adapters::{
     driver::Status,
     lease::{BootTime, Lease},
 };
-use symphony_raft::{NodeId, Role};
+use symphony_raft::{Member, NodeId, Role};
 
 /// Longer than any test takes.
 pub(crate) const LEASE: Duration = Duration::from_secs(3600);
@@ -22,7 +22,7 @@ pub(crate) fn status(term: u64, leader: Option<u16>) -> Status {
         lease: leads.then(|| Lease::new(BootTime::now(), LEASE)),
         reason: String::new(),
         elected_at: None,
-        members: Vec::new(),
+        members: (1..=3).map(Member::voter).collect(),
         value: Vec::new(),
         store_error: None,
         alarms: Vec::new(),

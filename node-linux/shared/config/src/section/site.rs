@@ -11,7 +11,6 @@ use crate::Secret;
 /// A site to scrape. A selector is a JSONPath if it starts with `$`, and a CSS selector otherwise.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Site {
     /// Name of the site in items, files and logs.
     pub name: String,
@@ -178,7 +177,6 @@ impl Site {
 /// A field of an item.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Field {
     /// Selector in the item; by default the item itself.
     pub selector: Option<String>,

@@ -13,7 +13,7 @@ use serde::{
 use serde_json::value::RawValue;
 use symphony_adapters::http::Problem;
 use symphony_model::{
-    api::ItemsRequest,
+    api::ItemBatch,
     change::reading::ItemReading,
     item::{json, weight::Weight},
     records::Incoming,
@@ -53,7 +53,7 @@ pub(super) enum EntryError {
     Invalid(String),
 }
 
-/// An [`ItemBatch`](symphony_model::change::reading::ItemBatch) as text.
+/// An [`ItemBatch`](symphony_model::api::ItemBatch) as text.
 #[derive(Deserialize)]
 struct Outline {
     items: RawEntries,
@@ -148,7 +148,7 @@ impl<'de> Visitor<'de> for RawEntries {
     fn visit_seq<A: SeqAccess<'de>>(mut self, mut entries: A) -> Result<Self, A::Error> {
         while let Some(entry) = entries.next_element()? {
             self.count += 1;
-            if self.count <= ItemsRequest::ENTRIES_MAX {
+            if self.count <= ItemBatch::ENTRIES_MAX {
                 self.first.push(entry);
             }
         }
@@ -157,7 +157,7 @@ impl<'de> Visitor<'de> for RawEntries {
 }
 
 fn check_count(count: usize) -> Result<(), Problem> {
-    let max = ItemsRequest::ENTRIES_MAX;
+    let max = ItemBatch::ENTRIES_MAX;
     if !(1..=max).contains(&count) {
         return Err(Problem::unprocessable(format!("{count} items in one request: 1 to {max} are taken")));
     }

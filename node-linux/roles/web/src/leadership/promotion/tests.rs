@@ -9,6 +9,7 @@ use async_trait::async_trait;
 use symphony_adapters::{
     http::{Bearer, Health},
     lease::{BootTime, Lease},
+    tls::Tls,
 };
 use symphony_client::WebClient;
 use symphony_test_support::{eventually, in_time};
@@ -123,7 +124,7 @@ struct TestNode {
 fn start_with(fence: impl Fence) -> TestNode {
     let (election, view) = watch::channel(status(0, None));
     let shutdown = CancellationToken::new();
-    let client = WebClient::new(Bearer::new("token-of-the-tests").unwrap()).unwrap();
+    let client = WebClient::new(&Tls::new(None).unwrap(), Some(Bearer::new("token-of-the-tests").unwrap())).unwrap();
     let announcer = Announcer { managers: Vec::new(), client };
     let (raise, raised) = mpsc::channel(1);
     let health = Health::new();
