@@ -126,7 +126,10 @@ def write_recording(program: Path, folder: Path) -> Json:
 
 
 def write_manager(program: Path, folder: Path) -> Json:
-    mail_server = {"host": "127.0.0.1", "port": SHOP_PORT, "encryption": "none", "to": ["owner@example.org"]}
+    mail_server: Json = {"host": "127.0.0.1", "port": SHOP_PORT, "encryption": "none", "to": ["owner@example.org"]}
+    if "[mail.oauth]" in run(program, ".", "config", "example"):
+        oauth = {"token_url": f"https://127.0.0.1:{SHOP_PORT}/token", "client_id": "symphony", "client_secret": "none"}
+        mail_server |= {"encryption": "starttls", "user": "owner@example.org", "oauth": oauth}
     channel = {"url": f"ntfy://127.0.0.1:{SHOP_PORT}/faults"}
     with tempfile.TemporaryDirectory() as scratch, Cluster(scratch, Sqlite(f"{scratch}/db"), nodes=[1]) as cluster:
         run(program, scratch, "key", "gen", "cluster.keys")
