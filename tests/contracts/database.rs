@@ -28,10 +28,10 @@ mod watchlist;
 
 use std::pin::Pin;
 
-use symphony_adapters::database::DatabaseError;
+use symphony_store::DatabaseError;
 use symphony_tests::database::{assert_fenced, incoming, item, leader, message, open_as_leader, promote, run};
 
-/// A running case. It panics on failure. `Send` is a promise of the libraries, so that programs can spawn their futures.
+/// A running case. It panics on failure.
 pub(crate) type Proof = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 #[derive(Clone, Copy)]

@@ -11,7 +11,9 @@
 use std::{collections::BTreeMap, fmt::Display, fs, path::Path, time::Duration};
 
 use serde::Serialize;
-use symphony::{config, keys, shop};
+use symphony_adapters::keys;
+use symphony_config as config;
+use symphony_shop as shop;
 use symphony_test_support::{free_port, until};
 use tempfile::TempDir;
 

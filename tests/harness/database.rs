@@ -1,11 +1,16 @@
 //! Leaders and items for tests of the database.
 
+mod short;
+
 use serde_json::{Value, json};
-use symphony_adapters::{
-    database::{Database, DatabaseError, Incoming, Leader, Token},
+use symphony_model::{
     item::Item,
+    records::{Incoming, Leader, Token},
 };
+use symphony_store::DatabaseError;
 use symphony_test_support::{Wait, in_time};
+
+pub use self::short::Database;
 
 /// Runs a case to its end.
 pub fn run(case: impl Future<Output = ()>) {

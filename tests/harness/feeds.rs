@@ -3,11 +3,12 @@
 pub mod supplier;
 
 use sha2::{Digest as _, Sha256};
-use symphony_adapters::database::{Database, NewFile};
-use symphony_model::feed::ListState;
+use symphony_model::{feed::ListState, records::NewFile};
 use symphony_prices::lists::PriceList;
 use symphony_store::Store;
 use symphony_test_support::until;
+
+use crate::database::Database;
 
 /// Stores a file under the present leader, and returns its SHA-256.
 pub async fn upload(database: &Database, path: &str, modified_at_ms: i64, content: String) -> String {

@@ -74,7 +74,7 @@ impl Fleet {
              back_in_stock = true\nchanged = [\"*\"]\nwebhook = {url:?}\n",
             free_port()
         );
-        let cluster = Cluster::new(program, nodes, &rabbitmq.url(), &database, &more, symphony::shop::site(&url));
+        let cluster = Cluster::new(program, nodes, &rabbitmq.url(), &database, &more, symphony_shop::site(&url));
         let mut fleet = Self {
             processes: BTreeMap::new(),
             cluster,

@@ -6,7 +6,8 @@ use axum::{
     Router,
     http::{HeaderMap, Uri},
 };
-use symphony::{config, shop};
+use symphony_config as config;
+use symphony_shop as shop;
 use tokio::{net::TcpListener, sync::Semaphore};
 use tokio_util::{
     sync::{CancellationToken, DropGuard},

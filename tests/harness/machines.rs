@@ -2,7 +2,9 @@
 
 use std::{fs, path::PathBuf};
 
-use symphony_adapters::http::{WebClient, api::Members};
+use symphony_adapters::tls::Tls;
+use symphony_client::WebClient;
+use symphony_model::api::Members;
 use symphony_test_support::{free_port, until};
 
 use crate::symphony::Symphony;
@@ -22,7 +24,7 @@ pub struct Machines {
 impl Machines {
     /// Chooses the ports and creates the key. Starts no node.
     pub fn new(program: &'static str) -> Self {
-        let (folder, client) = (tempfile::tempdir().unwrap(), WebClient::anonymous().unwrap());
+        let (folder, client) = (tempfile::tempdir().unwrap(), WebClient::new(&Tls::new(None).unwrap(), None).unwrap());
         let machines =
             Self { program, folder, hosts: ["127.0.0.1"; 3], ports: std::array::from_fn(|_| free_port()), client };
         machines.run("key", &["key", "gen", "cluster.keys"], &[]).succeed();

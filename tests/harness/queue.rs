@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use symphony_adapters::{
     broker::{self, Broker, Consumer, Delivery, Depth, Message},
-    item::Item,
+    tls::Tls,
 };
+use symphony_model::item::Item;
 use symphony_test_support::{in_time, until};
 
 use crate::database::item;
@@ -19,7 +20,7 @@ pub fn item_message(number: usize) -> Message {
 
 /// Opens a broker and waits until it can be used.
 pub async fn ready(url: &str, queue: &str) -> Arc<dyn Broker> {
-    let broker = broker::open(url, queue).await.unwrap();
+    let broker = broker::open(url, queue, None, &Tls::new(None).unwrap()).await.unwrap();
     until("a broker that is ready", async || broker.health().ok()).await;
     broker
 }

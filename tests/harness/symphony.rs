@@ -16,7 +16,7 @@ use reqwest::{
 };
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use symphony_adapters::database::{Page, StoredItem};
+use symphony_model::records::{Page, StoredItem};
 use symphony_test_support::{PATIENCE, Wait, first_port_variable};
 
 use crate::servers::{process::Process, programs};

@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use symphony_adapters::http::api::LeaderInfo;
+use symphony_model::api::LeaderInfo;
 use tokio::task::JoinHandle;
 
 use crate::symphony::Visitor;

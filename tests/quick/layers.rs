@@ -11,30 +11,27 @@ const LAYERS: [(&str, &str); 19] = [
     ("model/prices", "model"),
     ("node-linux/readers/extract", "model"),
     ("node-linux/readers/feed", "model prices extract"),
-    ("adapters/protocols", "raft model"),
-    ("adapters/client", "model protocols"),
-    ("adapters/store", "raft model prices protocols"),
-    ("node-linux/shared/config", "raft model extract protocols"),
-    ("node-linux/shared/service", "raft model protocols client config"),
-    ("node-linux/roles/cluster", "raft model protocols client config service"),
-    ("node-linux/shared/notify", "model prices protocols client store config service"),
-    ("node-linux/shared/faults", "model protocols store notify"),
-    ("node-linux/shared/routes", "model prices protocols client store config service notify faults"),
+    ("adapters", "raft model"),
+    ("adapters/client", "model adapters"),
+    ("adapters/store", "raft model prices adapters"),
+    ("node-linux/shared/config", "raft model extract adapters"),
+    ("node-linux/shared/service", "raft model adapters client config"),
+    ("node-linux/roles/cluster", "raft model adapters client config service"),
+    ("node-linux/shared/notify", "model prices adapters client store config service"),
+    ("node-linux/shared/faults", "model adapters store notify"),
+    ("node-linux/shared/routes", "model prices adapters client store config service notify faults"),
     (
         "node-linux/roles/web",
-        "raft model prices protocols client store config service cluster feed notify faults routes",
+        "raft model prices adapters client store config service cluster feed notify faults routes",
     ),
-    ("node-linux/roles/manager", "model protocols client store config service notify faults routes"),
-    ("node-linux/roles/scraper", "model extract protocols client config service"),
-    ("node-linux/shop", "protocols config service"),
+    ("node-linux/roles/manager", "model adapters client store config service notify faults routes"),
+    ("node-linux/roles/scraper", "model extract adapters client config service"),
+    ("node-linux/shop", "adapters config service"),
     (
-        "node-linux/program",
-        "raft model prices extract feed protocols client store config service cluster notify faults routes web manager scraper shop",
+        "node-linux",
+        "raft model prices extract feed adapters client store config service cluster notify faults routes web manager scraper shop",
     ),
 ];
-
-/// The crates that keep the released interfaces. No layer may use them.
-const FACADES: [&str; 3] = ["core/compat", "adapters", "node-linux"];
 
 fn manifest(folder: &str) -> Table {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(folder).join("Cargo.toml");
@@ -56,22 +53,8 @@ fn no_crate_depends_on_one_above_or_beside_it() {
 fn every_crate_of_the_program_has_a_layer() {
     let workspace = manifest(".");
     let members = workspace["workspace"]["members"].as_array().unwrap().iter().map(|member| member.as_str().unwrap());
-    for member in members.filter(|member| !member.starts_with("tests") && !FACADES.contains(member)) {
+    for member in members.filter(|member| !member.starts_with("tests")) {
         assert!(LAYERS.iter().any(|(folder, _)| *folder == member), "{member}");
-    }
-}
-
-#[test]
-fn no_layer_uses_a_facade_even_in_its_tests() {
-    for (folder, _) in LAYERS {
-        let manifest = manifest(folder);
-        let tables = ["dependencies", "dev-dependencies"].into_iter().filter_map(|name| manifest.get(name)?.as_table());
-        for name in tables.flat_map(Table::keys) {
-            assert!(
-                !["symphony", "symphony-adapters", "symphony-core"].contains(&name.as_str()),
-                "{folder} uses {name}"
-            );
-        }
     }
 }
 

@@ -4,8 +4,8 @@ use std::{fs, path::Path};
 
 use serde_json::Value;
 use sqlx::{Connection as _, SqliteConnection, migrate::Migrator};
-use symphony::shop;
 use symphony_adapters::store;
+use symphony_shop as shop;
 use symphony_test_support::{free_port, until};
 use symphony_tests::{cluster::Cluster, symphony::Visitor};
 

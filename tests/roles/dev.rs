@@ -16,8 +16,12 @@ use reqwest::StatusCode;
 use serde::Deserialize;
 use serde_json::Value;
 use sqlx::{Connection as _, SqliteConnection};
-use symphony::{config, shop};
-use symphony_adapters::broker::{self, Depth, Message};
+use symphony_adapters::{
+    broker::{self, Depth, Message},
+    tls::Tls,
+};
+use symphony_config as config;
+use symphony_shop as shop;
 use symphony_test_support::{CALM_ELECTIONS, PATIENCE, first_port_variable, until, until_count};
 use symphony_tests::{
     cluster,
@@ -110,7 +114,14 @@ async fn a_newcomer_meets_no_dead_end_beside_dev() {
 async fn the_menu_counts_the_dead_letters_of_the_queue() {
     let folder = tempfile::tempdir().unwrap();
     fs::create_dir(folder.path().join("data")).unwrap();
-    let queue = broker::open(&sqlite(folder.path(), "queue.db"), &config::Broker::default().queue).await.unwrap();
+    let queue = broker::open(
+        &sqlite(folder.path(), "queue.db"),
+        &config::Broker::default().queue,
+        None,
+        &Tls::new(None).unwrap(),
+    )
+    .await
+    .unwrap();
     for id in ["one", "two"] {
         let message = Message { id: id.into(), content_type: "text/plain".into(), body: "no item".into() };
         queue.publish(&message).await.unwrap();
@@ -210,7 +221,14 @@ async fn stop_the_leader_in_mid_flow() -> bool {
     };
     let (first, second) = (about_leader(&mut database, old.term).await, about_leader(&mut database, new.term).await);
     assert!(first.contains("Reason: ") && second.contains(&format!("Reason: node {} ", old.id)), "{first}{second}");
-    let queue = broker::open(&sqlite(folder.path(), "queue.db"), &config::Broker::default().queue).await.unwrap();
+    let queue = broker::open(
+        &sqlite(folder.path(), "queue.db"),
+        &config::Broker::default().queue,
+        None,
+        &Tls::new(None).unwrap(),
+    )
+    .await
+    .unwrap();
     assert_eq!(queue.depth().await.unwrap(), Depth::default(), "messages or dead letters remain");
     true
 }

@@ -4,8 +4,10 @@ use std::{fs, path::PathBuf};
 
 use reqwest::Method;
 use serde_json::{Value, json};
-use symphony::keys::{self, KeyFileError};
-use symphony_adapters::store::{self, Store};
+use symphony_adapters::{
+    keys::{self, KeyFileError},
+    store::{self, Store},
+};
 use symphony_test_support::{free_port, until};
 use symphony_tests::symphony::{Symphony, Visitor};
 

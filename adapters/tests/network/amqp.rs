@@ -38,7 +38,7 @@ async fn the_size_of_our_buffers_is_limited_even_if_the_broker_sets_no_limit() {
     let address = listener.local_addr().unwrap();
     for query in ["", "?frame_max=0", "?frame_max=4294967295"] {
         let url = format!("amqp://guest:guest@{address}/%2f{query}");
-        let broker = broker::open_with_tls(&url, "items", &Tls::new(None).unwrap()).await.unwrap();
+        let broker = broker::open(&url, "items", None, &Tls::new(None).unwrap()).await.unwrap();
         let (mut stream, _) = listener.accept().await.unwrap();
         stream.read_exact(&mut [0; 8]).await.unwrap();
         // Version 0-9, no properties, one mechanism, one locale.

@@ -56,7 +56,7 @@ impl DriverCluster {
     fn start_node_with(&mut self, id: u16, socket: UdpSocket, members: &[Member], keys: KeyRing) {
         let config = Config::new(ClusterId([9; 16]), NodeId(id), members, TIMING, keys, 1).unwrap();
         let store = Store::open(&self.state(id)).unwrap();
-        let driver = Driver::start(config, store, socket, udp::resolve(self.names.clone())).unwrap();
+        let driver = Driver::start_with_names(config, store, socket, watch::channel(self.names.clone()).1).unwrap();
         self.drivers.insert(id, driver);
     }
 

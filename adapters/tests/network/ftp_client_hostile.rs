@@ -3,14 +3,14 @@
 use std::{fmt::Debug, net::SocketAddr, time::Duration};
 
 use symphony_adapters::ftp::{FtpClient, FtpError, FtpSettings};
-use symphony_test_support::{in_time, until};
+use symphony_test_support::{flood, in_time, until};
 use tokio::{
     io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader},
     net::{TcpListener, TcpStream},
     time::timeout,
 };
 
-use crate::{flood, ftp_server::client_settings};
+use crate::ftp_server::client_settings;
 
 /// The server's behaviour on a data connection.
 #[derive(Clone, Copy, PartialEq)]

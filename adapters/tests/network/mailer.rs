@@ -6,14 +6,14 @@ use symphony_adapters::{
     smtp::{MailError, MailSettings, Mailer, OutgoingMail},
     tls::Tls,
 };
-use symphony_test_support::in_time;
+use symphony_test_support::{flood, in_time};
 use tokio::{
     io::{AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, BufReader},
     net::TcpStream,
     time::sleep,
 };
 
-use crate::{flood, self_signed, serve_once};
+use crate::{self_signed, serve_once};
 
 /// Reads a command, and sends `reply`.
 async fn answer(stream: &mut (impl AsyncRead + AsyncWrite + Unpin), reply: &str) {
@@ -24,7 +24,7 @@ async fn answer(stream: &mut (impl AsyncRead + AsyncWrite + Unpin), reply: &str)
 
 async fn send(url: String, tls: &Tls, timeout: Duration) -> Result<(), MailError> {
     let (from, to) = ("symphony@example.org".to_owned(), vec!["ops@example.org".to_owned()]);
-    let mailer = Mailer::with_tls(&MailSettings { url, from, to, timeout }, tls).unwrap();
+    let mailer = Mailer::new(&MailSettings { url, from, to, timeout }, tls, None).unwrap();
     mailer.send(&OutgoingMail { id: "row-1".to_owned(), subject: "Hello".to_owned(), text: "World\n".to_owned() }).await
 }
 

@@ -9,9 +9,7 @@
 )]
 
 mod amqp;
-mod database;
 mod driver;
-mod flood;
 mod ftp_client;
 mod ftp_client_abrupt;
 mod ftp_client_hostile;
@@ -19,7 +17,6 @@ mod ftp_server;
 mod http_server;
 mod mailer;
 mod oauth;
-mod web_client;
 mod while_leading;
 
 use std::{net::SocketAddr, sync::Arc};

@@ -151,7 +151,7 @@ impl TokenSource for TwoTokens {
 fn mailer(url: String, tls: &Tls) -> Option<Mailer> {
     let to = vec!["ops@example.org".to_owned()];
     let settings = MailSettings { url, from: "me@example.org".into(), to, timeout: MailSettings::TIMEOUT };
-    Mailer::with_tokens(&settings, tls, Some(Arc::new(TwoTokens))).ok()
+    Mailer::new(&settings, tls, Some(Arc::new(TwoTokens))).ok()
 }
 
 /// Sends a mail to a server that gives these replies on each connection. `LINE` stands for the line that it answers.

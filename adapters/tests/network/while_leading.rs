@@ -89,7 +89,7 @@ async fn a_node_with_plain_leases_refuses_work() {
     let config = Config::new(ClusterId([1; 16]), NodeId(1), &cluster.members, TIMING, keys, 1).unwrap();
     let stored = Store::open(&cluster.file("state")).unwrap();
     let socket = udp::bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
-    let driver = Driver::start(config, stored, socket, udp::resolve([].into())).unwrap();
+    let driver = Driver::start_with_names(config, stored, socket, watch::channel([].into()).1).unwrap();
 
     let result = in_time(driver.while_leading(async |_| {})).await.unwrap();
     assert!(matches!(result, Err(DriverError::PlainLeases)), "{result:?}");

@@ -6,10 +6,8 @@ use std::{
 };
 
 use serde_json::Value;
-use symphony::{
-    config::{Log, LogFormat},
-    logging,
-};
+use symphony::logging;
+use symphony_config::{Log, LogFormat};
 
 /// Set for the process that the test starts.
 const STARTED_BY_TEST: &str = "SYMPHONY_TEST_LOGGING_PROCESS";
@@ -34,7 +32,7 @@ fn logging_process() {
     if env::var_os(STARTED_BY_TEST).is_none() {
         return;
     }
-    logging::init(&Log { filter: "lapin=debug, warn,".into(), format: LogFormat::Json }).unwrap();
+    let _log = logging::init(&Log { filter: "lapin=debug, warn,".into(), format: LogFormat::Json }).unwrap();
     tracing::info!("left out");
     tracing::warn!(node = 7, "two\nlines");
     panic!("said {:?}", "no");

@@ -10,7 +10,7 @@ use std::{
     thread,
 };
 
-use symphony::shutdown::Shutdown;
+use symphony_service::shutdown::Shutdown;
 use symphony_test_support::{PATIENCE, wait_until};
 
 /// Set for the process that the tests start.

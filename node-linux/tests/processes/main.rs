@@ -1,6 +1,6 @@
 //! Commands that wait for real timers.
 
 mod health;
+mod log_filter;
 #[path = "../support/program.rs"]
 mod program;
-mod release_0_0;

@@ -4,7 +4,8 @@ use std::{io::Read as _, time::Duration};
 
 use axum::response::IntoResponse as _;
 use serde_json::json;
-use symphony::{config, shop};
+use symphony_config as config;
+use symphony_shop as shop;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
@@ -28,7 +29,7 @@ async fn the_demonstration_shop_gives_the_same_prices_with_and_without_selectors
     tokio::spawn(shop::serve(listener, settings, CancellationToken::new()));
     let (mut automatic, mut configured) = (Tracked::new("").await, Tracked::new("").await);
     automatic.settings.start = vec![url.clone()];
-    configured.settings = shop::site(&url).into();
+    configured.settings = shop::site(&url);
     assert_eq!((automatic.run().await.published.len(), configured.run().await.published.len()), (40, 40));
     assert_eq!(automatic.stored(), configured.stored());
     assert!(automatic.broker.items().iter().all(|item| item.fields["_sources"]["price"] == "json-ld"));

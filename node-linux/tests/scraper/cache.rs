@@ -6,13 +6,11 @@ use axum::{
     http::StatusCode,
     response::{Html, IntoResponse as _},
 };
+use symphony_adapters::tls;
+use symphony_config as config;
+use symphony_scraper::Progress;
 use symphony_test_support::in_time;
 
-use symphony::{
-    config::{self, SiteSettings},
-    scraper::{Progress, run_sites},
-};
-use symphony_adapters::tls::{self, Tls};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -72,15 +70,14 @@ async fn a_shop_that_keeps_its_etag_when_a_price_changes_gets_no_validators_agai
 async fn a_shop_that_is_caught_at_one_site_is_not_believed_at_another() {
     tls::install_provider();
     let tracked = Tracked::new("").await;
-    let site = |name: &str, path: &str| -> SiteSettings {
+    let site = |name: &str, path: &str| -> config::Site {
         toml::from_str(&format!("name='{name}'\nstart=['{}{path}']", tracked.site.url())).unwrap()
     };
     let sites = [site("test", "/a"), site("other", "/b")];
-    let tls = Tls::new(None).unwrap();
     let run = async |every, progress| {
         let scraper = config::Scraper { every, state: tracked.state.path().to_owned(), ..config::Scraper::default() };
         let broker = Arc::clone(&tracked.broker);
-        run_sites(&scraper, &sites, &tls, broker, Folder::new(), progress, CancellationToken::new()).await
+        crate::run_sites(&scraper, &sites, broker, Folder::new(), progress, CancellationToken::new()).await
     };
     let offer = |price| ["/a", "/b"].map(|path| serve(&tracked, path, product(path, price)));
     offer("10");

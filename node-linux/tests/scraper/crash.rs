@@ -2,10 +2,8 @@
 
 use std::{collections::BTreeSet, sync::atomic::Ordering::SeqCst, time::Duration};
 
-use symphony::{
-    config,
-    scraper::{Progress, ScrapeError},
-};
+use symphony_config as config;
+use symphony_scraper::{Progress, ScrapeError};
 use symphony_test_support::{in_time, until};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -113,13 +111,8 @@ async fn an_item_that_no_queue_takes_is_a_dead_letter_and_keeps_no_other() {
     let page = |price| item("a", "€1") + &large(price) + &item("b", "€1");
     let mut settings = settings(&site.url());
     for number in 0..9 {
-        let field = config::Field {
-            selector: Some("b".into()),
-            attribute: None,
-            kind: config::FieldKind::Text,
-            required: false,
-        };
-        settings.fields.insert(format!("text {number}"), field);
+        let field = config::Field { selector: Some("b".into()), ..config::Field::default() };
+        settings.fields.as_mut().unwrap().insert(format!("text {number}"), field);
     }
     let state = tempfile::tempdir().unwrap();
     let (broker, folder) = (Recorder::new(), Folder::new());

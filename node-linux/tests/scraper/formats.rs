@@ -7,7 +7,7 @@ use std::{
 };
 
 use serde_json::{Value, json};
-use symphony::scraper::ScrapeError;
+use symphony_scraper::ScrapeError;
 
 use crate::tracked::{LIST, Tracked, list};
 

@@ -5,7 +5,8 @@ use std::{
     sync::Arc,
 };
 
-use symphony::{config, scraper::ScrapeError};
+use symphony_config as config;
+use symphony_scraper::ScrapeError;
 
 use crate::{
     item,

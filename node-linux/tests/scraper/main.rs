@@ -34,10 +34,9 @@ mod walk;
 use std::{path::Path, sync::Arc, time::Duration};
 
 use recorder::{Folder, Recorder};
-use symphony::{
-    config,
-    scraper::{Progress, ScrapeError, run},
-};
+use symphony_adapters::tls::Tls;
+use symphony_config as config;
+use symphony_scraper::{Connections, Progress, ScrapeError};
 use symphony_test_support::in_time_with_progress;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -68,50 +67,44 @@ fn start(
 ) -> impl Future<Output = Result<(), ScrapeError>> + Send + 'static {
     // This fails only if a provider is already installed.
     let _ = rustls::crypto::ring::default_provider().install_default();
-    let tls = symphony_adapters::tls::Tls::new(None).unwrap();
-    let settings = config::Scraper { every, state: state.to_owned(), sites: vec![site], ..config::Scraper::default() };
+    let settings = config::Scraper { every, state: state.to_owned(), ..config::Scraper::default() };
     let (broker, folder) = (Arc::clone(broker), Arc::clone(folder));
-    async move { run(settings, &tls, broker as _, folder as _, progress, shutdown).await }
+    async move { run_sites(&settings, &[site], broker, folder, progress, shutdown).await }
+}
+
+/// Runs a scraper without a leader, which publishes only items.
+async fn run_sites(
+    settings: &config::Scraper,
+    sites: &[config::Site],
+    broker: Arc<Recorder>,
+    upload: Arc<Folder>,
+    progress: watch::Sender<Progress>,
+    shutdown: CancellationToken,
+) -> Result<(), ScrapeError> {
+    let settings = config::Scraper { sites: sites.to_vec(), run_messages: false, ..settings.clone() };
+    let tls = Tls::new(None).unwrap();
+    let findings = watch::Sender::default();
+    symphony_scraper::run(&settings, Connections { tls, broker, leader: None, upload, progress, findings, shutdown })
+        .await
 }
 
 /// Returns settings that extract elements of class `item`, keyed by their id, and follow links that contain `/p`.
 fn settings(url: &str) -> config::Site {
-    let fields = [
-        (
-            "id",
-            config::Field {
-                selector: None,
-                attribute: Some("id".into()),
-                kind: config::FieldKind::Text,
-                required: true,
-            },
-        ),
-        (
-            "price",
-            config::Field {
-                selector: Some("i".into()),
-                attribute: None,
-                kind: config::FieldKind::Money,
-                required: false,
-            },
-        ),
-    ];
+    let id = config::Field { attribute: Some("id".into()), required: true, ..config::Field::default() };
+    let price =
+        config::Field { selector: Some("i".into()), kind: config::FieldKind::Money, ..config::Field::default() };
     config::Site {
-        name: "test".into(),
-        start: vec![format!("{url}/")],
         follow: Some("/p".into()),
-        next: None,
         item: Some(".item".into()),
-        items_on: None,
         key: Some("id".into()),
         title: Some("id".into()),
-        fields: fields.into_iter().map(|(name, field)| (name.to_owned(), field)).collect(),
+        fields: Some([("id".to_owned(), id), ("price".to_owned(), price)].into()),
         pages_max: 1000,
         items_max: 50_000,
         concurrency: 4,
-        delay: Duration::ZERO,
+        delay: Some(Duration::ZERO),
         retries: 3,
-        private_network: false,
+        ..config::Site::new("test".to_owned(), vec![format!("{url}/")])
     }
 }
 

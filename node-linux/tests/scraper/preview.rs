@@ -3,7 +3,7 @@
 use std::{fs, path::Path};
 
 use serde_json::Value;
-use symphony_adapters::item::Item;
+use symphony_model::item::Item;
 use symphony_test_support::in_time_with_progress;
 
 use crate::{

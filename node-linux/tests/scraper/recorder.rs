@@ -10,11 +10,9 @@ use std::{
 
 use async_trait::async_trait;
 use futures_util::future::BoxFuture;
-use symphony::scraper::{Upload, UploadError};
-use symphony_adapters::{
-    broker::{Broker, BrokerError, BrokerFuture, Consumer, DeadLetter, Depth, Message},
-    item::Item,
-};
+use symphony_adapters::broker::{Broker, BrokerError, BrokerFuture, Consumer, DeadLetter, Depth, Message};
+use symphony_model::item::Item;
+use symphony_scraper::{Upload, UploadError};
 
 /// Records published messages in order.
 #[derive(Default)]

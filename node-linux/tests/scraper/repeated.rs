@@ -9,11 +9,9 @@ use axum::{
     http::{HeaderMap, StatusCode, header},
     response::{IntoResponse as _, Response},
 };
-use symphony::{
-    config,
-    scraper::{Progress, run_sites},
-};
-use symphony_adapters::tls::{self, Tls};
+use symphony_adapters::tls;
+use symphony_config as config;
+use symphony_scraper::Progress;
 use symphony_test_support::in_time;
 use tokio::{
     io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader},
@@ -34,11 +32,10 @@ async fn three_runs(tracked: &Tracked) {
     let every = Some(Duration::from_millis(1));
     let scraper = config::Scraper { every, state: tracked.state.path().to_owned(), ..config::Scraper::default() };
     let sites = [tracked.settings.clone()];
-    let tls = Tls::new(None).unwrap();
     let (sender, mut progress) = watch::channel(Progress::default());
     let broker = Arc::clone(&tracked.broker);
     tokio::select! {
-        result = run_sites(&scraper, &sites, &tls, broker, Folder::new(), sender, CancellationToken::new()) => unreachable!("{result:?}"),
+        result = crate::run_sites(&scraper, &sites, broker, Folder::new(), sender, CancellationToken::new()) => unreachable!("{result:?}"),
         waited = in_time(progress.wait_for(|it| it.runs_finished >= 3)) => drop(waited.unwrap()),
     }
 }

@@ -6,11 +6,9 @@ use axum::{
     http::{HeaderMap, StatusCode, header},
     response::{Html, IntoResponse as _},
 };
-use symphony::{
-    config,
-    scraper::{Progress, ScrapeError, run_sites},
-};
-use symphony_adapters::tls::{self, Tls};
+use symphony_adapters::tls;
+use symphony_config as config;
+use symphony_scraper::{Progress, ScrapeError};
 use symphony_test_support::in_time;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -110,10 +108,10 @@ async fn a_site_with_an_interval_of_its_own_runs_again_while_the_others_wait() {
     tls::install_provider();
     let every = Some(Duration::from_secs(3600));
     let scraper = config::Scraper { every, state: slow.state.path().to_owned(), ..config::Scraper::default() };
-    let (sites, tls) = ([slow.settings.clone(), quick.settings.clone()], Tls::new(None).unwrap());
+    let sites = [slow.settings.clone(), quick.settings.clone()];
     let (sender, mut progress) = watch::channel(Progress::default());
     let broker = Arc::clone(&slow.broker);
-    let running = run_sites(&scraper, &sites, &tls, broker, Folder::new(), sender, CancellationToken::new());
+    let running = crate::run_sites(&scraper, &sites, broker, Folder::new(), sender, CancellationToken::new());
     let often = progress.wait_for(|_| quick.site.hits("/").len() >= 3 && !slow.site.hits("/").is_empty());
     tokio::select! {
         result = running => unreachable!("{result:?}"),

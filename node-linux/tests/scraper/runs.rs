@@ -2,9 +2,12 @@
 
 use std::sync::{Arc, atomic::Ordering};
 
-use symphony_adapters::{item::Item, tls::Tls};
+use symphony_adapters::tls::Tls;
 use symphony_config::Scraper;
-use symphony_model::run::{RunMessage, RunResult};
+use symphony_model::{
+    item::Item,
+    run::{RunMessage, RunResult},
+};
 use symphony_scraper::Connections;
 use symphony_test_support::in_time;
 use tokio::sync::watch;

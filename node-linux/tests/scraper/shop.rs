@@ -5,7 +5,9 @@ use std::{
     time::Duration,
 };
 
-use symphony::{config, scraper::Progress, shop};
+use symphony_config as config;
+use symphony_scraper::Progress;
+use symphony_shop as shop;
 use symphony_test_support::in_time;
 use tokio::{net::TcpListener, sync::watch};
 use tokio_util::sync::CancellationToken;

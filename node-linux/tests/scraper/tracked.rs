@@ -3,11 +3,9 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use serde_json::Value;
-use symphony::{
-    config::{self, SiteSettings},
-    scraper::{Progress, ScrapeError, run_sites},
-};
-use symphony_adapters::{item::Item, tls::Tls};
+use symphony_config as config;
+use symphony_model::item::Item;
+use symphony_scraper::{Progress, ScrapeError};
 use symphony_test_support::in_time_with_progress;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -44,7 +42,7 @@ pub(crate) fn links(paths: &[&str]) -> String {
 
 pub(crate) struct Tracked {
     pub(crate) site: Arc<Site>,
-    pub(crate) settings: SiteSettings,
+    pub(crate) settings: config::Site,
     pub(crate) state: tempfile::TempDir,
     pub(crate) broker: Arc<Recorder>,
     folder: Arc<Folder>,
@@ -74,9 +72,9 @@ impl Tracked {
         let (messages, reports) = (self.broker.items().len(), self.folder.documents().len());
         let scraper = config::Scraper { state: self.state.path().to_owned(), ..config::Scraper::default() };
         let (sender, progress) = watch::channel(Progress::default());
-        let (sites, tls) = (std::slice::from_ref(&self.settings), Tls::new(None).unwrap());
+        let sites = std::slice::from_ref(&self.settings);
         let (broker, folder) = (Arc::clone(&self.broker), Arc::clone(&self.folder));
-        let running = run_sites(&scraper, sites, &tls, broker, folder, sender, CancellationToken::new());
+        let running = crate::run_sites(&scraper, sites, broker, folder, sender, CancellationToken::new());
         let requests = || self.site.requests.lock().unwrap().len();
         let result = in_time_with_progress(running, requests).await.expect("ends in time");
         assert!(!matches!(result, Err(ScrapeError::StateInUse(_))), "the run before has left its lock");

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use symphony::scraper::ScrapeError;
+use symphony_scraper::ScrapeError;
 
 use crate::{
     item,
@@ -48,7 +48,7 @@ async fn a_new_configuration_reads_unchanged_pages_again() {
     let (broker, folder) = (Recorder::new(), Folder::new());
     scrape(settings(&site.url()), state.path(), &broker, &folder).await.0.unwrap();
     let mut other = settings(&site.url());
-    other.fields.remove("price");
+    other.fields.as_mut().unwrap().remove("price");
     scrape(other, state.path(), &broker, &folder).await.0.unwrap();
     assert_eq!(site.hits("/"), [200, 200]);
     assert_eq!(broker.count(), 2);

@@ -1,15 +1,12 @@
 //! The client of web nodes with a server that never stops sending.
 
-use symphony_adapters::{
-    http::{ClientError, WebClient},
-    tls::Tls,
-};
-
-use crate::flood;
+use symphony_adapters::{http::ClientError, tls::Tls};
+use symphony_client::WebClient;
+use symphony_test_support::flood;
 
 #[tokio::test]
 async fn an_endless_response_is_an_error() {
-    let client = WebClient::with_tls(&Tls::new(None).unwrap(), None).unwrap();
+    let client = WebClient::new(&Tls::new(None).unwrap(), None).unwrap();
     for (begin, more) in [
         ("HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n\r\n", "x"),
         ("HTTP/1.1 500 Oops\r\nContent-Type: application/problem+json\r\n\r\n", "x"),

@@ -3,7 +3,8 @@
 use reqwest::{Response, multipart::Form};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
-use symphony_adapters::{database::Outcome, http::Problem};
+use symphony_adapters::http::Problem;
+use symphony_model::records::Outcome;
 
 use crate::{Node, item};
 

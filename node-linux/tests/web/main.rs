@@ -1,6 +1,7 @@
 //! The web role over real HTTP and a real SQLite database.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, clippy::indexing_slicing, reason = "a test may fail")]
 
+mod endless_responses;
 mod exports;
 mod fields;
 mod formats;
@@ -8,6 +9,7 @@ mod guarded_files;
 mod held_lists;
 mod large_files;
 mod list_mails;
+mod missing_database;
 mod offers;
 mod own_items;
 mod records;
@@ -19,25 +21,27 @@ use axum::{Json, Router, http::StatusCode, routing::put};
 use reqwest::Response;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
-use symphony::{
-    config,
-    web::{
-        self, WebState,
-        leadership::{self, LeadershipHandle, PromotionConfig},
-    },
-};
 use symphony_adapters::{
-    database::{Database, Incoming, Outcome},
     driver::Status,
-    http::{
-        Bearer, ClientError, Health, WebClient,
-        api::{ItemsRequest, LeaderInfo, TERM_HEADER},
-    },
-    item::Item,
+    http::{Bearer, ClientError, Health},
     lease::{BootTime, Lease},
+    tls::Tls,
 };
-use symphony_raft::{NodeId, Role};
+use symphony_client::WebClient;
+use symphony_config as config;
+use symphony_model::{
+    api::{ItemBatch, LeaderInfo, TERM_HEADER},
+    item::Item,
+    records::{Incoming, Outcome},
+};
+use symphony_raft::{Member, NodeId, Role};
+use symphony_store::Store;
 use symphony_test_support::{in_time, until};
+use symphony_web as web;
+use symphony_web::{
+    WebState,
+    leadership::{self, LeadershipHandle, PromotionConfig},
+};
 use tempfile::TempDir;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -51,7 +55,7 @@ const TOKEN: &str = "token-of-the-tests";
 
 struct Node {
     url: String,
-    database: Database,
+    database: Store,
     election: watch::Sender<Status>,
     leadership: LeadershipHandle,
     _stop: DropGuard,
@@ -70,7 +74,7 @@ impl Node {
     }
 
     async fn start_in(folder: Arc<TempDir>, id: u16, managers: Vec<String>) -> Self {
-        let database = Database::open(&format!("sqlite:{}", folder.path().join("web.db").display())).await.unwrap();
+        let database = Store::open(&format!("sqlite:{}", folder.path().join("web.db").display()), None).await.unwrap();
         let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let (election, status) = watch::channel(status(id, 0, None));
@@ -82,16 +86,16 @@ impl Node {
             client: client(),
             raise: mpsc::channel(1).0,
             health: Health::new(),
+            mails: config::LeaderMails::Each,
         };
-        let (leadership, _task) = leadership::start(promotion, status, stop.clone());
-        let state = WebState {
-            database: database.clone(),
-            leadership: leadership.clone(),
-            bearer: bearer(),
-            health: Health::new(),
-            retention: config::Retention::default(),
-        };
-        tokio::spawn(web::serve(listener, state, Router::new(), stop.clone()));
+        let (_, no_history) = watch::channel(None);
+        let (leadership, _task) = leadership::start(promotion, no_history, status, stop.clone());
+        let mut config = config::Config::default();
+        config.mail.reports = true;
+        config.mail.files = config::FileMails::Each;
+        let openapi = symphony_manager::openapi;
+        let state = WebState::new(config, "", database.clone(), leadership.clone(), bearer(), Health::new(), openapi);
+        tokio::spawn(web::serve([listener.into()], state, Router::new(), stop.clone()));
         Self { url, database, election, leadership, _stop: stop.drop_guard(), folder }
     }
 
@@ -138,8 +142,8 @@ impl Node {
     }
 
     async fn store(&self, term: u64, items: &[Incoming]) -> Result<Vec<Outcome>, ClientError> {
-        let request = ItemsRequest { items: items.to_vec() };
-        let response = client().store_items(&self.url, term, &request).await?;
+        let request = ItemBatch::new(items.to_vec());
+        let response = client().store_batch(&self.url, term, &request).await?;
         Ok(response.results.into_iter().map(|result| result.outcome).collect())
     }
 
@@ -162,7 +166,7 @@ fn status(id: u16, term: u64, leader: Option<u16>) -> Status {
         lease: leads.then(|| Lease::new(BootTime::now(), Duration::from_secs(3600))),
         reason: String::new(),
         elected_at: None,
-        members: Vec::new(),
+        members: (1..=3).map(Member::voter).collect(),
         value: Vec::new(),
         store_error: None,
         alarms: Vec::new(),
@@ -171,7 +175,7 @@ fn status(id: u16, term: u64, leader: Option<u16>) -> Status {
 }
 
 fn client() -> WebClient {
-    WebClient::new(bearer()).unwrap()
+    WebClient::new(&Tls::new(None).unwrap(), Some(bearer())).unwrap()
 }
 
 fn bearer() -> Bearer {
@@ -309,6 +313,8 @@ async fn a_request_for_another_term_is_misdirected() {
 async fn a_leader_that_was_replaced_unawares_writes_nothing_and_steps_back() {
     let stale = Node::start_leader(1).await;
     let current = stale.start_peer(2).await;
+    current.follow(1, 1);
+    until("the leader's address", async || current.leadership.current().leader_url.is_some()).await;
     current.win(2, 2).await;
     let error = stale.store(1, &[item(1)]).await.unwrap_err();
     let expected = LeaderInfo { term: 2, node: 2, url: Some(current.url.clone()) };
@@ -326,8 +332,8 @@ async fn a_leader_that_was_replaced_unawares_writes_nothing_and_steps_back() {
 #[tokio::test]
 async fn nobody_without_the_token_writes_and_everybody_reads() {
     let leader = Node::start_leader(1).await;
-    let other = WebClient::new(Bearer::new("token-of-somebody-else").unwrap()).unwrap();
-    let error = other.store_items(&leader.url, 1, &ItemsRequest { items: vec![item(1)] }).await.unwrap_err();
+    let other = WebClient::new(&Tls::new(None).unwrap(), Some(Bearer::new("token-of-somebody-else").unwrap())).unwrap();
+    let error = other.store_batch(&leader.url, 1, &ItemBatch::new(vec![item(1)])).await.unwrap_err();
     assert!(matches!(error, ClientError::Refused { status: 401, .. }), "{error}");
     // Larger than the buffers between client and server.
     let content = vec![b'x'; 900_000];
@@ -345,7 +351,7 @@ async fn nobody_without_the_token_writes_and_everybody_reads() {
 #[tokio::test]
 async fn a_batch_has_bounds_and_a_form() {
     let leader = Node::start_leader(1).await;
-    for count in [0, ItemsRequest::ENTRIES_MAX + 1] {
+    for count in [0, ItemBatch::ENTRIES_MAX + 1] {
         let error = leader.store(1, &vec![item(1); count]).await.unwrap_err();
         assert!(matches!(error, ClientError::Refused { status: 422, .. }), "{count}: {error}");
     }

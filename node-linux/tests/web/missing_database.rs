@@ -5,13 +5,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-use symphony_adapters::database::{Database, DatabaseError};
+use symphony_store::{DatabaseError, Store};
 use symphony_test_support::free_port;
 
 #[tokio::test]
 async fn a_missing_server_is_unavailable_within_seconds() {
     let start = Instant::now();
-    let error = Database::open(&format!("postgres://user:hunter2@127.0.0.1:{}/x", free_port())).await.unwrap_err();
+    let error = Store::open(&format!("postgres://user:hunter2@127.0.0.1:{}/x", free_port()), None).await.unwrap_err();
     assert!(matches!(error, DatabaseError::Unavailable(_)), "{error}");
     assert!(!format!("{error} {error:?}").contains("hunter2"));
     assert!(start.elapsed() < Duration::from_secs(20));
@@ -21,7 +21,7 @@ async fn a_missing_server_is_unavailable_within_seconds() {
 async fn a_server_that_never_answers_is_unavailable_within_seconds() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let start = Instant::now();
-    let error = Database::open(&format!("postgres://{}/x", listener.local_addr().unwrap())).await.unwrap_err();
+    let error = Store::open(&format!("postgres://{}/x", listener.local_addr().unwrap()), None).await.unwrap_err();
     assert!(matches!(error, DatabaseError::Unavailable(_)), "{error}");
     assert!(start.elapsed() < Duration::from_secs(20));
 }

@@ -1,7 +1,8 @@
 //! The pages about prices: changes, sites, gone items and the chart.
 
 use serde_json::{Value, json};
-use symphony_adapters::{database::Incoming, unix_time::now_ms};
+use symphony_adapters::unix_time::now_ms;
+use symphony_model::records::Incoming;
 
 use crate::{Node, fields::texts, item};
 

@@ -9,7 +9,7 @@ use std::{
 use symphony_adapters::{
     driver::{Driver, Status},
     store::Store,
-    udp::{self, AddressBook},
+    udp::{self, Names},
 };
 use symphony_raft::{ClusterId, Config, Key, KeyRing, Member, NodeId, Timing};
 use symphony_test_support::{PATIENCE, Wait, in_time};
@@ -25,7 +25,7 @@ pub struct FailoverCluster {
     timing: Timing,
     secret: [u8; 32],
     sockets: BTreeMap<u16, SocketAddr>,
-    book: watch::Sender<AddressBook>,
+    book: watch::Sender<Names>,
     drivers: BTreeMap<u16, Driver>,
 }
 
@@ -43,11 +43,11 @@ impl FailoverCluster {
             },
             secret: rand::random(),
             sockets: BTreeMap::new(),
-            book: watch::Sender::new(AddressBook::new()),
+            book: watch::Sender::new(Names::new()),
             drivers: BTreeMap::new(),
         };
         let mut sockets = Vec::new();
-        let mut book = AddressBook::new();
+        let mut book = Names::new();
         for id in 1..=settings.nodes {
             let socket = bind(SocketAddr::from((Ipv4Addr::LOCALHOST, 0))).await?;
             let address = socket.local_addr().map_err(|error| error.to_string())?;
@@ -56,7 +56,7 @@ impl FailoverCluster {
                 0 => address,
                 percent => relay::start(address, percent).await.map_err(|error| error.to_string())?,
             };
-            book.insert(NodeId(id), reached_at);
+            book.insert(NodeId(id), reached_at.to_string());
             sockets.push((id, socket));
         }
         cluster.book.send_replace(book);
@@ -131,7 +131,8 @@ impl FailoverCluster {
         let config = Config::new(ClusterId([1; 16]), NodeId(id), &self.members, self.timing, keys, rand::random())
             .map_err(|error| error.to_string())?;
         let store = Store::open(&self.folder.path().join(id.to_string())).map_err(|error| error.to_string())?;
-        let driver = Driver::start(config, store, socket, self.book.subscribe()).map_err(|error| error.to_string())?;
+        let driver = Driver::start_with_names(config, store, socket, self.book.subscribe())
+            .map_err(|error| error.to_string())?;
         self.drivers.insert(id, driver);
         Ok(())
     }

@@ -3,11 +3,13 @@
 use std::time::{Duration, Instant};
 
 use serde::Serialize;
-use symphony_adapters::database::Database;
 use symphony_prices::lists::ListEffect;
 
 use super::{pages, stage::Stage};
-use crate::feeds::{settled, upload};
+use crate::{
+    database::Database,
+    feeds::{settled, upload},
+};
 
 /// The settings of the web node.
 pub(super) const FEED: &str = "[[feeds]]\nname = 'one'\npath = 'one.csv'\n[[feeds]]\nname = 'two'\npath = 'two.csv'\n";

@@ -7,8 +7,9 @@ use lapin::{
     options::{ConfirmSelectOptions, QueuePurgeOptions},
 };
 use sqlx::{Connection as _, PgConnection};
-use symphony::{config, shop};
 use symphony_adapters::broker::{Broker, Message};
+use symphony_config as config;
+use symphony_shop as shop;
 use symphony_test_support::Wait;
 use tokio::task::{JoinSet, block_in_place};
 

@@ -3,15 +3,16 @@
 use std::{sync::Mutex, time::Duration};
 
 use serde_json::json;
-use symphony_adapters::database::{Bundle, Database, MailText, Token};
 use symphony_model::{
     alert::{Envelope, Event, Limit, Recipients, Rule, Rules, Watch},
     change::ChangeKind,
     clock::ClockStep,
     item::Money,
+    records::{MailText, Token},
     run::{RunFinding, RunResult},
 };
-use symphony_store::Store;
+use symphony_store::{Bundle, Store};
+use symphony_tests::database::Database;
 
 use super::{
     assert_fenced,

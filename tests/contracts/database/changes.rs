@@ -3,10 +3,6 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
-use symphony_adapters::{
-    database::{Database, Incoming, Token},
-    item::{Item, Money},
-};
 use symphony_model::{
     alert::Rules,
     change::{
@@ -15,10 +11,12 @@ use symphony_model::{
         ChangeQuery,
         reading::{Cause, ItemReading},
     },
-    item::weight::Weight,
+    item::{Item, Money, weight::Weight},
+    records::{Incoming, Token},
     run::{RunMessage, RunResult},
 };
 use symphony_store::{MessageBatch, Store};
+use symphony_tests::database::Database;
 
 use super::{assert_fenced, assert_invalid, incoming, item, leader, message, open_as_leader, promises};
 

@@ -1,6 +1,6 @@
 //! Files that were given up are listed, skipped while unchanged, and retried on request.
 
-use symphony_adapters::database::{FileState, NewFile, Token};
+use symphony_model::records::{FileState, NewFile, Token};
 
 use super::{assert_fenced, assert_invalid, files::file, leader, open_as_leader, promises};
 

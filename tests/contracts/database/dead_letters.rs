@@ -1,12 +1,8 @@
 //! Messages that can never be stored, and messages that have not arrived.
 
-use symphony_adapters::{
-    database::{
-        Database, Expired,
-        dead_letters::{LetterFilter, NewLetter},
-    },
-    http::api::published::PublishedMessage,
-};
+use symphony_model::{api::published::PublishedMessage, records::Expired};
+use symphony_store::{LetterFilter, NewLetter};
+use symphony_tests::database::Database;
 
 use super::{assert_fenced, incoming, item, message, open_as_leader, promises};
 

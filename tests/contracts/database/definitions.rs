@@ -2,18 +2,17 @@
 
 use serde_json::json;
 use sqlx::{AnyConnection, Connection as _};
-use symphony_adapters::{
-    database::{Database, Incoming, Outcome, Token},
-    item::Item,
-};
 use symphony_model::{
     alert::{Event, Rule, Rules, Watch},
     change::{ChangeKind, ChangeQuery},
     definition::{DefinitionQuery, Entry, Expected, Kind, Source, State},
+    item::Item,
     listing::{ItemSelection, ItemSort},
+    records::{Incoming, Outcome, Token},
     run::{RunFinding, RunMessage, RunResult},
 };
 use symphony_store::Store;
+use symphony_tests::database::Database;
 
 use super::{
     alerts::rule,

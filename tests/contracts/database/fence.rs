@@ -5,7 +5,12 @@ use std::{
     time::{Duration, Instant},
 };
 
-use symphony_adapters::database::{Counts, Database, DatabaseError, ItemQuery, NewMail, Token};
+use symphony_model::{
+    listing::ItemSelection,
+    records::{Counts, NewMail, Token},
+};
+use symphony_store::DatabaseError;
+use symphony_tests::database::Database;
 
 use super::{assert_fenced, assert_invalid, files::file, incoming, leader, open_as_leader, promises, promote};
 
@@ -62,7 +67,7 @@ async fn a_database_is_of_one_cluster(url: String) {
     /// The first term after a recovery.
     const RECOVERED: u64 = 1_000_000_001;
     let database = Database::open(&url).await.unwrap();
-    let cluster = |name: &str, origin| database.clone().of_cluster(name, origin);
+    let cluster = |name: &str, origin| database.clone().for_cluster(name, origin);
     let assert_owner = |result, owner: &str| match result {
         Err(DatabaseError::Foreign(cluster)) => assert_eq!(cluster, owner),
         other => panic!("not refused: {other:?}"),
@@ -160,7 +165,7 @@ async fn once_a_promotion_returns_no_row_of_the_old_term_appears(url: String) {
     }
     assert_eq!(new.counts().await.unwrap().items, at_promotion);
     assert_eq!(at_promotion, acknowledged as u64);
-    assert!(new.items(&ItemQuery::default()).await.unwrap().rows.iter().all(|item| item.term == 1));
+    assert!(new.items(&ItemSelection::default()).await.unwrap().rows.iter().all(|item| item.term == 1));
 }
 
 async fn a_write_given_up_at_any_moment_is_whole_or_nothing(url: String) {

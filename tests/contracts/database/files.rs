@@ -1,8 +1,13 @@
 //! Files: one row per content, and one ledger entry per path and modification time.
 
-use symphony_adapters::database::{Database, NewFile, Outcome};
-use symphony_model::{alert::Envelope, clock::ClockStep, notice::NewFiles, records::Token};
+use symphony_model::{
+    alert::Envelope,
+    clock::ClockStep,
+    notice::NewFiles,
+    records::{NewFile, Outcome, Token},
+};
 use symphony_store::Store;
+use symphony_tests::database::Database;
 
 use super::{
     alerts::text,

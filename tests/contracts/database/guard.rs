@@ -1,13 +1,14 @@
 //! The schema's triggers refuse unfenced writes. These tests bypass the adapter and use plain SQL.
 
 use sqlx::{AnyConnection, AssertSqlSafe, Connection};
-use symphony_adapters::database::{Counts, Database, FetchedFile, Outcome};
 use symphony_model::{
     alert::{Event, Rules, Watch},
     feed::{FeedSettings, link::ListLink},
+    records::{Counts, Outcome},
 };
 use symphony_prices::lists::LastList;
-use symphony_store::Store;
+use symphony_store::{FetchedFile, Store};
+use symphony_tests::database::Database;
 
 use super::{
     alerts::rule,

@@ -2,11 +2,12 @@
 
 use serde_json::json;
 use sqlx::{AnyConnection, Connection as _};
-use symphony_adapters::{
-    database::{Database, Outcome, Token},
+use symphony_adapters::unix_time::now_ms;
+use symphony_model::{
     item::Item,
-    unix_time::now_ms,
+    records::{Outcome, Token},
 };
+use symphony_tests::database::Database;
 
 use super::{assert_invalid, incoming, item, leader, message, open_as_leader, promises};
 

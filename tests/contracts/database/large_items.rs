@@ -3,12 +3,12 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use serde_json::json;
-use symphony_adapters::database::{Incoming, Token};
 use symphony_model::{
     alert::{Event, Rules},
     change::{Change, ChangeKind, ChangeQuery},
     item::{Item, weight::Weight},
     listing::ItemSelection,
+    records::{Incoming, Token},
 };
 use symphony_store::Store;
 

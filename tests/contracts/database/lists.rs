@@ -2,17 +2,16 @@
 
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
-use symphony_adapters::{
-    database::{Database, Incoming, NewFile, Token},
-    item::Item,
-    unix_time::now_ms,
-};
+use symphony_adapters::unix_time::now_ms;
 use symphony_model::{
     alert::Rules,
+    item::Item,
     listing::{ItemSelection, ItemSort, ListedItem},
+    records::{Incoming, NewFile, Token},
     run::{RunMessage, is_report},
 };
 use symphony_store::Store;
+use symphony_tests::database::Database;
 
 use super::{assert_invalid, item, message, open_as_leader, promises};
 

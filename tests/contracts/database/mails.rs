@@ -2,8 +2,9 @@
 
 use std::{collections::HashSet, time::Duration};
 
-use symphony_adapters::database::{ClaimedDigest, ClaimedMail, Counts, Database, MailOutcome, NewMail, Outcome, Token};
+use symphony_model::records::{ClaimedDigest, ClaimedMail, Counts, MailOutcome, NewMail, Outcome, Token};
 use symphony_test_support::until;
+use symphony_tests::database::Database;
 
 use super::{leader, open_as_leader, promises};
 

@@ -6,9 +6,9 @@ use sqlx::{
     AnyConnection, AssertSqlSafe, Connection as _, SqlSafeStr as _,
     migrate::{Migration, Migrator},
 };
-use symphony_adapters::database::{Database, DatabaseError, ItemQuery, LedgerEntry};
-
-use symphony_model::change::ChangeKind;
+use symphony_model::{change::ChangeKind, listing::ItemSelection, records::LedgerEntry};
+use symphony_store::DatabaseError;
+use symphony_tests::database::Database;
 
 use super::{
     changes::{all, priced},
@@ -101,7 +101,8 @@ async fn the_prices_in_the_inbox_become_changes_and_outlive_it(url: String) {
     for summarized in [1, 0] {
         assert_eq!(database.catch_up_items(&token).await.unwrap(), summarized);
     }
-    let found = database.items(&ItemQuery { search: Some("cafe".into()), ..ItemQuery::default() }).await.unwrap();
+    let found =
+        database.items(&ItemSelection { search: Some("cafe".into()), ..ItemSelection::default() }).await.unwrap();
     assert_eq!(found.rows, Vec::from_iter(before));
     let change: i64 = sqlx::query_scalar("SELECT price_change FROM items").fetch_one(&mut session).await.unwrap();
     assert_eq!(change, -2008);

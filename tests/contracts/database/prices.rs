@@ -2,15 +2,16 @@
 
 use serde_json::{Value, json};
 use sqlx::{AnyConnection, Connection as _};
-use symphony_adapters::database::{Database, Token};
 use symphony_model::{
     alert::{Limit, Rule, Rules},
     change::MessageKind,
     item::{Fingerprint, Item, Money},
     listing::{ItemSelection, ItemSort},
+    records::Token,
     update::Update,
 };
 use symphony_store::Store;
+use symphony_tests::database::Database;
 
 use super::{
     changes::{all, run, state},

@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use sqlx::{AnyConnection, AssertSqlSafe, Connection};
-use symphony_adapters::database::Database;
 use symphony_test_support::until;
+use symphony_tests::database::Database;
 
 use super::{leader, promises, promote};
 

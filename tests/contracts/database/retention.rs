@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use symphony_adapters::{
-    database::{
-        Counts, Database, Deleted, Expired, FileState, MailOutcome, NewFile, NewMail, Outcome, Retention, Token,
-    },
+use symphony_model::{
+    feed::ListState,
     item::Item,
+    records::{Counts, Deleted, Expired, FileState, MailOutcome, NewFile, NewMail, Outcome, Retention, Token},
 };
-use symphony_model::feed::ListState;
+use symphony_store::Store;
 use symphony_test_support::until;
+use symphony_tests::database::Database;
 
 use super::{assert_fenced, dead_files::state, files::file, incoming, item, leader, message, open_as_leader, promises};
 
@@ -288,7 +288,7 @@ async fn what_was_written_before_a_time_can_be_exempt(url: String) {
     database.mark_gone(&token, &listed).await.unwrap();
 
     let one_of_each = Deleted { files: 1, messages: 1, mails: 1, ledger: 1, ..Deleted::default() };
-    assert_eq!(database.delete_expired_since(&token, &EVERYTHING, since).await.unwrap(), one_of_each);
+    assert_eq!(Store::delete_expired(&database, &token, &EVERYTHING, since, &[]).await.unwrap(), one_of_each);
     assert!(database.file(&file("/1", &[1]).sha256).await.unwrap().is_some());
     assert_eq!(delete_all(&database, &token, &EVERYTHING).await, one_of_each);
 }

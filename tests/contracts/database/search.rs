@@ -3,10 +3,8 @@
 use std::collections::HashSet;
 
 use serde_json::json;
-use symphony_adapters::{
-    database::{Database, Incoming, ItemQuery},
-    item::Item,
-};
+use symphony_model::{item::Item, listing::ItemSelection, records::Incoming};
+use symphony_tests::database::Database;
 
 use super::{assert_invalid, incoming, item, message, open_as_leader, promises};
 
@@ -34,14 +32,14 @@ async fn pages_neither_skip_nor_repeat_while_items_arrive(url: String) {
     database.store_items(&token, &batch).await.unwrap();
     let expected: HashSet<_> = batch.iter().map(|incoming| incoming.item.id.clone()).collect();
     let mut seen = Vec::new();
-    let mut query = ItemQuery { limit: Some(7), ..ItemQuery::default() };
+    let mut cursor = None;
     for page in 0.. {
-        let rows = database.items(&query).await.unwrap();
+        let rows = database.items_page(&ItemSelection::default(), cursor.as_deref(), Some(7)).await.unwrap();
         assert!(rows.rows.len() <= 7);
         seen.extend(rows.rows.into_iter().map(|stored| stored.item.id));
         database.store_items(&token, &[incoming(1_000 + page), incoming(2_000 + page)]).await.unwrap();
         match rows.next {
-            Some(next) => query.cursor = Some(next),
+            Some(next) => cursor = Some(next),
             None => break,
         }
     }
@@ -51,34 +49,34 @@ async fn pages_neither_skip_nor_repeat_while_items_arrive(url: String) {
 
 async fn the_latest_comes_first(url: String) {
     let (database, token) = open_as_leader(&url).await;
-    assert_eq!(database.items(&ItemQuery::default()).await.unwrap().rows, []);
+    assert_eq!(database.items(&ItemSelection::default()).await.unwrap().rows, []);
     for number in 0..60 {
         database.store_items(&token, &[incoming(number)]).await.unwrap();
     }
-    let page = database.items(&ItemQuery::default()).await.unwrap();
+    let page = database.items(&ItemSelection::default()).await.unwrap();
     assert_eq!(page.rows.len(), 50);
     assert!(page.rows.is_sorted_by(|a, b| a.stored_at_ms >= b.stored_at_ms));
-    let rest = database.items(&ItemQuery { cursor: page.next, ..ItemQuery::default() }).await.unwrap();
+    let rest = database.items_page(&ItemSelection::default(), page.next.as_deref(), None).await.unwrap();
     assert_eq!((rest.rows.len(), rest.next), (10, None));
-    let exact = database.items(&ItemQuery { limit: Some(60), ..ItemQuery::default() }).await.unwrap();
+    let exact = database.items_page(&ItemSelection::default(), None, Some(60)).await.unwrap();
     assert_eq!((exact.rows.len(), exact.next), (60, None));
 }
 
 async fn a_forged_cursor_or_limit_is_invalid(url: String) {
     let (database, _) = open_as_leader(&url).await;
     for cursor in ["", "x", "00", "6974656d73", "'; DROP TABLE items; --"] {
-        assert_invalid(database.items(&ItemQuery { cursor: Some(cursor.into()), ..ItemQuery::default() }).await);
+        assert_invalid(database.items_page(&ItemSelection::default(), Some(cursor), None).await);
         assert_invalid(database.files(Some(cursor), None).await);
     }
     for limit in [0, 201, u32::MAX] {
-        assert_invalid(database.items(&ItemQuery { limit: Some(limit), ..ItemQuery::default() }).await);
+        assert_invalid(database.items_page(&ItemSelection::default(), None, Some(limit)).await);
         assert_invalid(database.files(None, Some(limit)).await);
     }
-    let long = ItemQuery { search: Some("a".repeat(100_000)), ..ItemQuery::default() };
+    let long = ItemSelection { search: Some("a".repeat(100_000)), ..ItemSelection::default() };
     assert_invalid(database.items(&long).await);
-    let many = ItemQuery { search: Some("a ".repeat(100)), ..ItemQuery::default() };
+    let many = ItemSelection { search: Some("a ".repeat(100)), ..ItemSelection::default() };
     assert_invalid(database.items(&many).await);
-    assert_invalid(database.items(&ItemQuery { value: Some("x".into()), ..ItemQuery::default() }).await);
+    assert_invalid(database.items(&ItemSelection { value: Some("x".into()), ..ItemSelection::default() }).await);
 }
 
 async fn all_words_must_occur_whatever_their_case(url: String) {
@@ -106,18 +104,18 @@ async fn wildcards_in_a_search_are_plain_text(url: String) {
 
 async fn a_filter_takes_one_site(url: String) {
     let database = filled(&url).await;
-    let query = ItemQuery { site: Some("other".into()), ..ItemQuery::default() };
+    let query = ItemSelection { site: Some("other".into()), ..ItemSelection::default() };
     assert_eq!(ids(&database, &query).await, ["percent", "underscore"]);
-    let query = ItemQuery { search: Some("oak".into()), ..query };
+    let query = ItemSelection { search: Some("oak".into()), ..query };
     assert_eq!(ids(&database, &query).await, ["percent"]);
-    let query = ItemQuery { site: Some("oth%".into()), ..ItemQuery::default() };
+    let query = ItemSelection { site: Some("oth%".into()), ..ItemSelection::default() };
     assert_eq!(ids(&database, &query).await, [""; 0]);
 }
 
 async fn a_filter_takes_one_value_of_a_field(url: String) {
     let database = filled(&url).await;
     let by = async |field: &str, value: &str| {
-        let query = ItemQuery { field: Some(field.into()), value: Some(value.into()), ..ItemQuery::default() };
+        let query = ItemSelection { field: Some(field.into()), value: Some(value.into()), ..ItemSelection::default() };
         ids(&database, &query).await
     };
     assert_eq!(by("material", "Oak's").await, ["percent"]);
@@ -135,8 +133,8 @@ async fn a_filter_takes_one_value_of_a_field(url: String) {
 
 async fn sites_are_listed_in_order(url: String) {
     let (empty, _) = open_as_leader(&url).await;
-    assert_eq!(empty.sites().await.unwrap(), [""; 0]);
-    assert_eq!(filled(&url).await.sites().await.unwrap(), ["other", "shop"]);
+    assert_eq!(empty.sites_with_items().await.unwrap(), [""; 0]);
+    assert_eq!(filled(&url).await.sites_with_items().await.unwrap(), ["other", "shop"]);
 }
 
 async fn a_changed_item_is_found_by_what_it_says_now(url: String) {
@@ -147,7 +145,8 @@ async fn a_changed_item_is_found_by_what_it_says_now(url: String) {
         ..item(1)
     };
     let by = async |search: &str, field: Option<&str>| {
-        let query = ItemQuery { search: Some(search.into()), field: field.map(str::to_owned), ..ItemQuery::default() };
+        let query =
+            ItemSelection { search: Some(search.into()), field: field.map(str::to_owned), ..ItemSelection::default() };
         ids(&database, &query).await.len()
     };
     database.store_items(&token, &[message("a", state("Kettle", "metal"))]).await.unwrap();
@@ -173,34 +172,35 @@ async fn what_is_rare_is_found_at_once_and_all_else_in_bounded_steps(url: String
     }
     let some = |text: &str| Some(text.to_owned());
     for query in [
-        ItemQuery { search: some("zeppelin"), ..ItemQuery::default() },
-        ItemQuery { search: some("xy eppel"), ..ItemQuery::default() },
-        ItemQuery { field: some("lift"), ..ItemQuery::default() },
-        ItemQuery { field: some("lift"), value: some("helium"), site: some("shop"), ..ItemQuery::default() },
+        ItemSelection { search: some("zeppelin"), ..ItemSelection::default() },
+        ItemSelection { search: some("xy eppel"), ..ItemSelection::default() },
+        ItemSelection { field: some("lift"), ..ItemSelection::default() },
+        ItemSelection { field: some("lift"), value: some("helium"), site: some("shop"), ..ItemSelection::default() },
     ] {
         assert_eq!(ids(&database, &query).await, [oldest.id.as_str()], "{query:?}");
     }
-    let nothing = ItemQuery { search: some("dirigible"), ..ItemQuery::default() };
+    let nothing = ItemSelection { search: some("dirigible"), ..ItemSelection::default() };
     assert_eq!(database.items(&nothing).await.unwrap().next, None);
-    let common = ItemQuery { search: some("product 12.30"), ..ItemQuery::default() };
+    let common = ItemSelection { search: some("product 12.30"), ..ItemSelection::default() };
     assert_eq!(ids(&database, &common).await.len(), 50);
 
     // The index would have to read all matches to find the latest, so the list is scanned.
-    let mut aged = ItemQuery { search: some("stovepipe"), ..ItemQuery::default() };
+    let aged = ItemSelection { search: some("stovepipe"), ..ItemSelection::default() };
     let page = database.items(&aged).await.unwrap();
     assert_eq!(page.rows.len(), 0);
-    aged.cursor = Some(page.next.expect("an empty page of a scan has a cursor"));
-    assert_eq!(ids(&database, &aged).await.len(), 50);
+    let cursor = page.next.expect("an empty page of a scan has a cursor");
+    assert_eq!(database.items_page(&aged, Some(&cursor), None).await.unwrap().rows.len(), 50);
 
     for (word, expected) in [("xy", vec![oldest.id.clone()]), ("qq", Vec::new())] {
-        let mut query = ItemQuery { search: some(word), ..ItemQuery::default() };
+        let query = ItemSelection { search: some(word), ..ItemSelection::default() };
+        let mut cursor = None;
         let (mut found, mut pages) = (Vec::new(), 0);
         loop {
-            let page = database.items(&query).await.unwrap();
+            let page = database.items_page(&query, cursor.as_deref(), None).await.unwrap();
             found.extend(page.rows.into_iter().map(|stored| stored.item.id));
             pages += 1;
-            query.cursor = page.next;
-            if query.cursor.is_none() {
+            cursor = page.next;
+            if cursor.is_none() {
                 break;
             }
         }
@@ -227,10 +227,10 @@ async fn filled(url: &str) -> Database {
 }
 
 async fn found(database: &Database, search: &str) -> Vec<String> {
-    ids(database, &ItemQuery { search: Some(search.into()), ..ItemQuery::default() }).await
+    ids(database, &ItemSelection { search: Some(search.into()), ..ItemSelection::default() }).await
 }
 
-async fn ids(database: &Database, query: &ItemQuery) -> Vec<String> {
+async fn ids(database: &Database, query: &ItemSelection) -> Vec<String> {
     let page = database.items(query).await.unwrap();
     let mut ids: Vec<_> = page.rows.into_iter().map(|stored| stored.item.id).collect();
     ids.sort();

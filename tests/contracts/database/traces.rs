@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use symphony_adapters::{
-    database::{Incoming, MailOutcome, Outcome, Rates, TracedFile, TracedMessage},
+use symphony_model::{
     item::Item,
+    records::{Incoming, MailOutcome, Outcome, Rates, TracedFile, TracedMessage},
 };
 
 use super::{files::file, item, open_as_leader, promises};

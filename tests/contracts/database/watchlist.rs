@@ -3,11 +3,11 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use serde_json::json;
-use symphony_adapters::database::{Database, Token};
 use symphony_model::{
     alert::{Envelope, Event, Limit, Notice, Recipients, Rule, Rules, Scope, Watch},
     definition::Definition,
     health::{Condition, Health},
+    records::Token,
     run::{
         RunMessage, RunResult,
         product::{Identity, ProblemCause, ProductResult},
@@ -15,6 +15,7 @@ use symphony_model::{
 };
 use symphony_prices::watchlist::{HealthNotice, ProductAlert, ProductView, TrackedSite};
 use symphony_store::{Bundle, ProductEdit, ProductRun, ProductSet, ProductTexts, Products, RunReport, Store};
+use symphony_tests::database::Database;
 
 use super::{
     alerts::{mails, rule, text},

@@ -10,7 +10,7 @@ use std::{
 use serde::Serialize;
 use serde_json::Value;
 use sqlx::{Connection as _, PgConnection};
-use symphony_adapters::item::Item;
+use symphony_model::item::Item;
 
 use super::{AlertAccount, FeedAccount};
 

@@ -10,13 +10,14 @@ use std::{
 };
 
 use reqwest::StatusCode;
-use symphony::{config, shop};
 use symphony_adapters::{
     broker::{self, Broker, Message},
-    database::{Database, DatabaseError, dead_letters::LetterFilter},
-    http::api::LeaderInfo,
-    item::Item,
+    tls::Tls,
 };
+use symphony_config as config;
+use symphony_model::{api::LeaderInfo, item::Item};
+use symphony_shop as shop;
+use symphony_store::{DatabaseError, LetterFilter};
 use symphony_test_support::{Wait, free_port, until};
 use tokio::{task::block_in_place, time::sleep};
 
@@ -28,6 +29,7 @@ use super::{
 };
 use crate::{
     cluster::Cluster,
+    database::Database,
     proxy::Proxy,
     servers::{PASSIVE_PORTS, disk::Disk, postgres::Postgres, rabbitmq::RabbitMq, smtp::SmtpServer},
     symphony::{Symphony, Visitor},
@@ -110,7 +112,7 @@ impl World {
             smtp.address(),
             webhook.rules()
         );
-        let site = config::Site { delay: PAGE_EVERY, ..shop::site(&format!("http://{shop_address}")) };
+        let site = config::Site { delay: Some(PAGE_EVERY), ..shop::site(&format!("http://{shop_address}")) };
         let cluster = Arc::new(Cluster::new(program, NODES, &rabbitmq.url(), &database, &more, site));
         let mut to_nodes = BTreeMap::new();
         for (id, url) in cluster.urls() {
@@ -122,7 +124,9 @@ impl World {
         let disks = (1..=NODES).map(mount).collect();
         let mut world = Self {
             to_broker: Proxy::start(&rabbitmq.url()).await,
-            broker: broker::open(&rabbitmq.url(), &config::Broker::default().queue).await.expect("a URL"),
+            broker: broker::open(&rabbitmq.url(), &config::Broker::default().queue, None, &Tls::new(None).unwrap())
+                .await
+                .expect("a URL"),
             rabbitmq,
             postgres,
             database,

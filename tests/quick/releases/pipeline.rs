@@ -6,7 +6,8 @@ use axum::{Router, response::Html, routing::get};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use sqlx::{AnyConnection, AssertSqlSafe, Connection as _};
-use symphony_adapters::{ftp::FtpSettings, item::Item};
+use symphony_adapters::ftp::FtpSettings;
+use symphony_model::item::Item;
 use symphony_test_support::free_port;
 use symphony_tests::{
     cluster::TOKEN,

@@ -17,7 +17,7 @@ use crate::PROGRAM;
 
 /// Runs node 2 like a board without room for a fourth member or a value, until the result is dropped.
 fn start_board(machines: &Machines) -> mpsc::Sender<()> {
-    let keys = symphony::keys::load(&machines.path("cluster.keys")).unwrap();
+    let keys = symphony_adapters::keys::load(&machines.path("cluster.keys")).unwrap();
     let timing = Timing {
         election_timeout_min: symphony_raft::Duration::from_secs(1),
         election_timeout_max: symphony_raft::Duration::from_secs(2),

@@ -9,10 +9,9 @@ use std::{
     time::Instant,
 };
 
-use symphony_adapters::http::{
-    Bearer, WebClient,
-    api::{ItemsRequest, LeaderInfo},
-};
+use symphony_adapters::{http::Bearer, tls::Tls};
+use symphony_client::WebClient;
+use symphony_model::api::{ItemBatch, LeaderInfo};
 use symphony_test_support::{free_port, until};
 use symphony_tests::{
     cluster::{Cluster, TOKEN},
@@ -161,7 +160,7 @@ impl Web {
 }
 
 fn client() -> WebClient {
-    WebClient::new(Bearer::new(TOKEN).unwrap()).unwrap()
+    WebClient::new(&Tls::new(None).unwrap(), Some(Bearer::new(TOKEN).unwrap())).unwrap()
 }
 
 /// Stores items without a pause, the last one after `stop`. Returns their number, or none if a write failed.
@@ -169,7 +168,7 @@ async fn write(url: String, term: u64, first: usize, stop: Arc<AtomicBool>) -> O
     let (client, mut written) = (client(), 0);
     loop {
         let is_last = stop.load(Ordering::Relaxed);
-        client.store_items(&url, term, &ItemsRequest { items: vec![incoming(first + written)] }).await.ok()?;
+        client.store_batch(&url, term, &ItemBatch::new(vec![incoming(first + written)])).await.ok()?;
         written += 1;
         if is_last {
             return Some(written);

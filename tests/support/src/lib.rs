@@ -4,6 +4,7 @@
 #![cfg(unix)]
 #![allow(clippy::expect_used, reason = "a failed step fails the test")]
 
+pub mod flood;
 mod ports;
 mod wait;
 

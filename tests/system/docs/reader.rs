@@ -2,14 +2,18 @@
 
 use std::{env, fs, path::PathBuf};
 
-use symphony::config;
 use symphony_adapters::{
     broker::{self, Message},
-    database::{Database, Leader, Token},
+    tls::Tls,
+};
+use symphony_config as config;
+use symphony_model::{
     item::Item,
+    records::{Leader, Token},
 };
 use symphony_test_support::{free_port, until, wait_until};
 use symphony_tests::{
+    database::Database,
     runtime::block_on,
     servers::postgres,
     symphony::{Stand, Symphony, Visitor},
@@ -306,7 +310,8 @@ pub(crate) fn looks_at_dead_letters(sections: &[Section]) {
     fs::create_dir(place.path("symphony-data")).unwrap();
     block_on(async {
         let queue = format!("sqlite:{}", place.path("symphony-data/queue.db").display());
-        let queue = broker::open(&queue, &config::Broker::default().queue).await.unwrap();
+        let queue =
+            broker::open(&queue, &config::Broker::default().queue, None, &Tls::new(None).unwrap()).await.unwrap();
         for id in ["one", "two"] {
             let message = Message { id: id.into(), content_type: "text/plain".into(), body: "no item".into() };
             queue.bury(&message, "buried by this test").await.unwrap();

@@ -71,7 +71,7 @@ async fn start(disks: &[Disk; 3]) -> BTreeMap<u16, Driver> {
         let keys = KeyRing::new(Key::new(1, [1; 32]));
         let config = Config::new(ClusterId([1; 16]), NodeId(id), &IDS.map(Member::voter), TIMING, keys, 1);
         let store = Store::open(&disks[usize::from(id) - 1].path().join("state")).unwrap();
-        (id, Driver::start(config.unwrap(), store, socket, udp::resolve(names.clone())).unwrap())
+        (id, Driver::start_with_names(config.unwrap(), store, socket, watch::channel(names.clone()).1).unwrap())
     };
     sockets.into_iter().map(start).collect()
 }

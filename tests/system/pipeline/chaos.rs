@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 
 use libtest_mimic::Trial;
 use sqlx::{Connection as _, PgConnection};
-use symphony_adapters::database::Database;
 use symphony_tests::{
-    database::{incoming, leader, open_as_leader, run},
+    database::{Database, incoming, leader, open_as_leader, run},
     faults::chaos::{Difference, audit, difference, prepare},
     servers::{
         postgres::{PROGRAMS, Postgres},

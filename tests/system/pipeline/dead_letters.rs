@@ -4,12 +4,13 @@
 use libtest_mimic::Trial;
 use serde_json::json;
 use sqlx::Connection as _;
-use symphony::{config, shop};
-use symphony_adapters::{
-    broker::Message,
-    http::api::{Changed, DeadLetterInfo, DeadList},
+use symphony_adapters::broker::Message;
+use symphony_config as config;
+use symphony_model::{
+    api::{Changed, DeadLetterInfo, DeadList},
     item::Item,
 };
+use symphony_shop as shop;
 use symphony_test_support::until;
 use symphony_tests::{
     cluster::{Cluster, TOKEN},

@@ -5,7 +5,8 @@ use std::time::Duration;
 use libtest_mimic::Trial;
 use serde_json::{Value, json};
 use sqlx::{Connection as _, PgConnection};
-use symphony::{config, shop};
+use symphony_config as config;
+use symphony_shop as shop;
 use symphony_test_support::until;
 use symphony_tests::{
     cluster::{Cluster, TOKEN},

@@ -9,7 +9,7 @@ use std::{
 use libtest_mimic::Trial;
 use reqwest::StatusCode;
 use sqlx::{Connection as _, PgConnection};
-use symphony_adapters::http::api::{ItemsRequest, LeaderInfo, TERM_HEADER};
+use symphony_model::api::{ItemBatch, LeaderInfo, TERM_HEADER};
 use symphony_test_support::until;
 use symphony_tests::{
     cluster::{Cluster, ELECTION_TIMEOUT_MAX, TOKEN},
@@ -140,7 +140,7 @@ impl Flow {
 
     /// Sends one batch, and returns the status of the answer; none if there is no answer.
     async fn write(&self, first: usize) -> Option<StatusCode> {
-        let request = ItemsRequest { items: (first..first + BATCH).map(incoming).collect() };
+        let request = ItemBatch::new((first..first + BATCH).map(incoming).collect());
         let url = format!("{}/v1/items", self.leader.url.as_deref().unwrap());
         let post = self.visitor.client().post(url).bearer_auth(TOKEN).header(TERM_HEADER, self.leader.term);
         let status = post.json(&request).send().await.ok()?.status();

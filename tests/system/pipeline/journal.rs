@@ -4,15 +4,13 @@ use std::{fs, path::Path, sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use libtest_mimic::Trial;
-use symphony::{
-    config,
-    scraper::{self, Progress, ScrapeError, Upload, UploadError},
-    shop,
-};
 use symphony_adapters::{
     broker::{self, Broker},
     tls::Tls,
 };
+use symphony_config as config;
+use symphony_scraper::{Connections, Progress, ScrapeError, Upload, UploadError};
+use symphony_shop as shop;
 use symphony_tests::servers::disk::{self, Disk};
 use tokio::{net::TcpListener, sync::watch};
 use tokio_util::sync::CancellationToken;
@@ -40,7 +38,7 @@ async fn a_full_disk() {
     symphony_adapters::tls::install_provider();
     let folder = tempfile::tempdir().unwrap();
     let queue = format!("sqlite:{}", folder.path().join("queue.db").display());
-    let broker = broker::open(&queue, "items").await.unwrap();
+    let broker = broker::open(&queue, "items", None, &Tls::new(None).unwrap()).await.unwrap();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let site = shop::site(&format!("http://{}", listener.local_addr().unwrap()));
     let settings =
@@ -72,9 +70,17 @@ async fn scrape(site: &config::Site, state: &Path, broker: &Arc<dyn Broker>) -> 
         every: None,
         state: state.to_owned(),
         sites: vec![site.clone()],
+        run_messages: false,
         ..config::Scraper::default()
     };
-    let (progress, _) = watch::channel(Progress::default());
-    let tls = Tls::new(None).unwrap();
-    scraper::run(settings, &tls, Arc::clone(broker), Arc::new(Taken), progress, CancellationToken::new()).await
+    let connections = Connections {
+        tls: Tls::new(None).unwrap(),
+        broker: Arc::clone(broker),
+        leader: None,
+        upload: Arc::new(Taken),
+        progress: watch::Sender::new(Progress::default()),
+        findings: watch::Sender::default(),
+        shutdown: CancellationToken::new(),
+    };
+    symphony_scraper::run(&settings, connections).await
 }

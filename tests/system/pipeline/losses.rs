@@ -4,9 +4,9 @@
 use libtest_mimic::Trial;
 use serde_json::Value;
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
-use symphony::config;
-use symphony_adapters::{database::check::check, finding::Finding, tls::Tls};
-use symphony_store::Store;
+use symphony_adapters::{finding::Finding, tls::Tls};
+use symphony_config as config;
+use symphony_store::{Store, check::check};
 use symphony_test_support::until;
 use symphony_tests::{
     proxy::Proxy,

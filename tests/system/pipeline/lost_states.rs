@@ -5,8 +5,8 @@ use std::fs;
 use libtest_mimic::Trial;
 use reqwest::StatusCode;
 use sqlx::{Connection as _, PgConnection};
-use symphony::shop;
-use symphony_adapters::http::api::{ItemsRequest, LeaderInfo, TERM_HEADER};
+use symphony_model::api::{ItemBatch, LeaderInfo, TERM_HEADER};
+use symphony_shop as shop;
 use symphony_test_support::until;
 use symphony_tests::{
     cluster::{Cluster, TOKEN},
@@ -162,5 +162,5 @@ async fn leader_that_stores(cluster: &Cluster, visitor: &Visitor, term: u64, num
 async fn store(cluster: &Cluster, visitor: &Visitor, leader: &LeaderInfo, number: usize) -> Option<StatusCode> {
     let request = visitor.client().post(format!("{}/v1/items", cluster.urls()[&leader.node]));
     let request = request.bearer_auth(TOKEN).header(TERM_HEADER, leader.term);
-    Some(request.json(&ItemsRequest { items: vec![incoming(number)] }).send().await.ok()?.status())
+    Some(request.json(&ItemBatch::new(vec![incoming(number)])).send().await.ok()?.status())
 }

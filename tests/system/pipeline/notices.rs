@@ -17,8 +17,8 @@ use libtest_mimic::Trial;
 use rand::{SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 use reqwest::Method;
 use serde_json::{Value, json};
-use symphony::shop;
 use symphony_model::api::LeaderInfo;
+use symphony_shop as shop;
 use symphony_test_support::{free_port, until};
 use symphony_tests::{
     cluster::{Cluster, TOKEN},

@@ -6,17 +6,17 @@ use futures_util::future::try_join_all;
 use libtest_mimic::Trial;
 use serde_json::Value;
 use sqlx::{Connection as _, PgConnection};
-use symphony::shop;
-use symphony_adapters::http::health::{Readiness, Report};
 use symphony_adapters::{
     broker::{Broker, Message},
-    item::Item,
+    http::health::{Readiness, Report},
 };
 use symphony_model::{
     change::ChangeFeed,
+    item::Item,
     pipeline::{PipelineReport, StageName},
     run::RunMessage,
 };
+use symphony_shop as shop;
 use symphony_test_support::{free_port, until};
 use symphony_tests::{
     cluster::{Cluster, programs, until_ready},

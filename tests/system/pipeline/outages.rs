@@ -5,7 +5,7 @@ use reqwest::{
     Method, RequestBuilder,
     header::{ACCEPT, CONTENT_TYPE, COOKIE, SET_COOKIE},
 };
-use symphony::shop;
+use symphony_shop as shop;
 use symphony_test_support::{free_port, until};
 use symphony_tests::{
     cluster::{Cluster, TOKEN, until_ready},

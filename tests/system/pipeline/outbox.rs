@@ -3,16 +3,20 @@
 use std::time::Duration;
 
 use libtest_mimic::Trial;
-use symphony::{config, manager::ManagerRole};
 use symphony_adapters::{
     broker,
-    database::{ClaimedMail, Counts, Database, MailOutcome, NewMail},
     http::{Bearer, Health},
     smtp::{MailSettings, Mailer},
     tls::Tls,
 };
+use symphony_config as config;
+use symphony_manager::ManagerRole;
+use symphony_model::records::{ClaimedMail, Counts, MailOutcome, NewMail};
 use symphony_test_support::until;
-use symphony_tests::{database::leader, servers::smtp::SmtpServer};
+use symphony_tests::{
+    database::{Database, leader},
+    servers::smtp::SmtpServer,
+};
 use tempfile::TempDir;
 use tokio::{net::TcpListener, task::JoinHandle};
 use tokio_util::sync::CancellationToken;
@@ -91,27 +95,33 @@ impl Outbox {
 
     /// Starts a manager on an outbox that exists.
     pub(crate) async fn resume(database: Database, folder: TempDir, url: String, to: &[&str]) -> Self {
-        let mailer = Mailer::new(&MailSettings {
-            url,
-            from: "symphony@example.org".into(),
-            to: to.iter().map(|to| (*to).to_owned()).collect(),
-            timeout: MailSettings::TIMEOUT,
-        });
+        let mailer = Mailer::new(
+            &MailSettings {
+                url,
+                from: "symphony@example.org".into(),
+                to: to.iter().map(|to| (*to).to_owned()).collect(),
+                timeout: MailSettings::TIMEOUT,
+            },
+            &Tls::new(None).unwrap(),
+            None,
+        );
         let (health, shutdown) = (Health::new(), CancellationToken::new());
         let manager = ManagerRole {
-            settings: config::Manager::default(),
-            ftp: None,
-            broker: broker::open(&sqlite(&folder, "queue.db"), "items").await.unwrap(),
-            database: database.clone(),
+            config: config::Config::default(),
+            fetches_files: false,
+            fetchers: None,
+            leader_api: symphony_web::leader_api,
+            broker: broker::open(&sqlite(&folder, "queue.db"), "items", None, &Tls::new(None).unwrap()).await.unwrap(),
+            database: database.clone().into(),
             mailer: Some(mailer.unwrap()),
             bearer: Bearer::new("token-of-the-outbox").unwrap(),
             tls: Tls::new(None).unwrap(),
             health: health.clone(),
-            retention: config::Retention::default(),
+            fault_mails: tokio::sync::broadcast::Sender::new(1),
         };
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let stop = shutdown.clone();
-        let manager = tokio::spawn(async move { manager.run(listener, stop).await.unwrap() });
+        let manager = tokio::spawn(async move { manager.run(listener.into(), stop).await.unwrap() });
         Self { database, health, shutdown, manager, folder }
     }
 

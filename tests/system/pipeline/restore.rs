@@ -4,7 +4,7 @@ use std::{fs, path::Path};
 
 use libtest_mimic::Trial;
 use serde_json::Value;
-use symphony::shop;
+use symphony_shop as shop;
 use symphony_test_support::until;
 use symphony_tests::{
     cluster::Cluster,

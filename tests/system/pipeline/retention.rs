@@ -12,12 +12,13 @@ use libtest_mimic::Trial;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 use sqlx::{AssertSqlSafe, Connection as _, SqliteConnection};
-use symphony::{config, shop};
-use symphony_adapters::{
-    broker::Message,
-    database::{Page, StoredFile},
+use symphony_adapters::broker::Message;
+use symphony_config as config;
+use symphony_model::{
     item::Item,
+    records::{Page, StoredFile},
 };
+use symphony_shop as shop;
 use symphony_test_support::until;
 use symphony_tests::{
     cluster::{Cluster, TOKEN},

@@ -3,14 +3,20 @@
 use libtest_mimic::Trial;
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 use serde_json::{Value, json};
-use symphony::{config, shop};
 use symphony_adapters::broker::Message;
+use symphony_config as config;
+use symphony_shop as shop;
 use symphony_test_support::until;
 use symphony_tests::{
     cluster::{Cluster, TOKEN},
     queue::ready,
     runtime::block_on,
-    servers::{postgres, postgres::Postgres, rabbitmq, shared::VirtualHost, trial},
+    servers::{
+        postgres::{self, Postgres},
+        rabbitmq,
+        shared::VirtualHost,
+        trial,
+    },
     symphony::Visitor,
 };
 

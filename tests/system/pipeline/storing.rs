@@ -4,7 +4,7 @@ use libtest_mimic::Trial;
 use reqwest::StatusCode;
 use serde_json::json;
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
-use symphony_adapters::item::Item;
+use symphony_model::item::Item;
 use symphony_test_support::until;
 use symphony_tests::{
     cluster::{TOKEN, programs},

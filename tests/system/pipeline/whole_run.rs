@@ -12,13 +12,17 @@ use libtest_mimic::Trial;
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 use sqlx::{Connection as _, PgConnection};
-use symphony::{config, shop};
 use symphony_adapters::{
     broker::{self, Depth},
-    database::{Page, StoredFile},
-    http::api::{LeaderInfo, TraceResponse, TraceStep, TraceStepKind},
-    item::Item,
+    tls::Tls,
 };
+use symphony_config as config;
+use symphony_model::{
+    api::{LeaderInfo, TraceResponse, TraceStep, TraceStepKind},
+    item::Item,
+    records::{Page, StoredFile},
+};
+use symphony_shop as shop;
 use symphony_test_support::{free_port, until};
 use symphony_tests::{
     cluster::{Cluster, TOKEN, programs},
@@ -195,7 +199,7 @@ impl Servers {
             self.smtp.address()
         );
         // The delay makes a run last several seconds.
-        let site = config::Site { delay: Duration::from_millis(15), ..shop::site(&format!("http://{shop}")) };
+        let site = config::Site { delay: Some(Duration::from_millis(15)), ..shop::site(&format!("http://{shop}")) };
         Cluster::new(PROGRAM, 3, &self.broker.url(), &self.database, &more, site)
     }
 
@@ -247,7 +251,9 @@ impl Servers {
     }
 
     async fn depth(&self) -> Depth {
-        let broker = broker::open(&self.broker.url(), &config::Broker::default().queue).await.unwrap();
+        let broker = broker::open(&self.broker.url(), &config::Broker::default().queue, None, &Tls::new(None).unwrap())
+            .await
+            .unwrap();
         let depth = until("the queue's depth", || async { broker.depth().await.ok() }).await;
         broker.close().await;
         depth

@@ -5,11 +5,11 @@ use std::fs;
 use libtest_mimic::Trial;
 use serde_json::{Value, json};
 use sqlx::{AnyConnection, Connection as _};
-use symphony_adapters::{database::Database, item::Item};
+use symphony_model::item::Item;
 use symphony_test_support::{Wait, free_port, until};
 use symphony_tests::{
     cluster::{Cluster, TOKEN},
-    database::{item, message},
+    database::{Database, item, message},
     feeds::upload,
     runtime::block_on,
     servers::trial,
@@ -41,7 +41,7 @@ impl World {
         let [database_url, queue] =
             ["data", "queue"].map(|name| format!("sqlite:{}/{name}.db", folder.path().display()));
         let (ftp, site) =
-            (format!("[ftp]\naddress = '127.0.0.1:{}'", free_port()), symphony::shop::site("http://127.0.0.1:1"));
+            (format!("[ftp]\naddress = '127.0.0.1:{}'", free_port()), symphony_shop::site("http://127.0.0.1:1"));
         Self { cluster: Cluster::new(PROGRAM, nodes, &queue, &database_url, &ftp, site), database_url, _folder: folder }
     }
 

@@ -4,19 +4,23 @@ use libtest_mimic::Trial;
 use reqwest::StatusCode;
 use serde_json::json;
 use sqlx::{AnyConnection, AssertSqlSafe, Connection as _};
-use symphony_adapters::database::{Database, Expired};
 use symphony_model::{
     change::{ChangeKind, ChangeQuery},
     feed::ListState,
     listing::ItemSelection,
+    records::Expired,
 };
 use symphony_prices::lists::PriceList;
 use symphony_test_support::{until, until_count};
 use symphony_tests::{
     cluster::{Cluster, TOKEN},
+    database::Database,
     feeds::{settled, upload},
     runtime::block_on,
-    servers::{postgres, postgres::Postgres, trial},
+    servers::{
+        postgres::{self, Postgres},
+        trial,
+    },
     symphony::Visitor,
 };
 

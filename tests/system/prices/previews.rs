@@ -47,7 +47,7 @@ pub(crate) fn trials() -> Vec<Trial> {
 async fn a_scraper_reads_them(broker: &str) {
     let shop = Shop::start(3).await;
     let no_ftp = format!("[ftp]\naddress = \"127.0.0.1:{}\"\n", free_port());
-    let cluster = Cluster::new(PROGRAM, 1, broker, "sqlite:symphony.db", &no_ftp, symphony::shop::site(&shop.url));
+    let cluster = Cluster::new(PROGRAM, 1, broker, "sqlite:symphony.db", &no_ftp, symphony_shop::site(&shop.url));
     let shared = [
         ("SYMPHONY_API__PRIVATE_HOSTS", r#"["127.0.0.1", "shop.test"]"#.to_owned()),
         ("SYMPHONY_MANAGER__SCRAPERS", json!([cluster.scraper]).to_string()),
@@ -101,7 +101,7 @@ async fn a_long_one(broker: &str) {
     let shop = SlowShop::start().await;
 
     let no_ftp = format!("[ftp]\naddress = \"127.0.0.1:{}\"\n", free_port());
-    let cluster = Cluster::new(PROGRAM, 3, broker, "sqlite:symphony.db", &no_ftp, symphony::shop::site(&shop.url));
+    let cluster = Cluster::new(PROGRAM, 3, broker, "sqlite:symphony.db", &no_ftp, symphony_shop::site(&shop.url));
     name_urls(&cluster);
     let second = format!("127.0.0.1:{}", free_port());
     let scrapers = [cluster.scraper.clone(), format!("http://{second}")];

@@ -9,10 +9,10 @@ use std::{
 
 use libtest_mimic::Trial;
 use serde_json::Value;
-use symphony::config;
-use symphony_adapters::{
-    database::{Page, StoredFile},
+use symphony_config as config;
+use symphony_model::{
     item::Item,
+    records::{Page, StoredFile},
 };
 use symphony_test_support::{free_port, until, until_count};
 use symphony_tests::{

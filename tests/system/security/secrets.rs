@@ -3,7 +3,8 @@
 use std::{fs, time::Duration};
 
 use libtest_mimic::Trial;
-use symphony::{config, shop};
+use symphony_config as config;
+use symphony_shop as shop;
 use symphony_test_support::{free_port, until};
 use symphony_tests::{
     cluster::{Cluster, TOKEN, programs, until_ready},
@@ -51,7 +52,7 @@ async fn no_filter_shows_a_secret() {
         Vsftpd::USER,
         smtp.address()
     );
-    let site = config::Site { delay: Duration::ZERO, ..shop::site(&format!("http://{shop_address}")) };
+    let site = config::Site { delay: Some(Duration::ZERO), ..shop::site(&format!("http://{shop_address}")) };
     let cluster = Cluster::new(PROGRAM, 1, &broker.url(), &postgres.create_database(), &more, site);
     let mut roles: Vec<Symphony> = ["shop", "manager"].map(|role| cluster.start(role, &[])).into();
     roles.push(cluster.start_node(1));

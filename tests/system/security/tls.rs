@@ -4,26 +4,27 @@ use std::{fmt::Display, time::Duration};
 
 use libtest_mimic::Trial;
 use sqlx::{Connection as _, PgConnection};
-use symphony::{config, shop};
 use symphony_adapters::{
     broker::{self, BrokerError},
-    database::Database,
     ftp::{FtpClient, FtpSettings, Security},
     ftp_server::FtpServer,
-    http::{ClientError, Health, Listener, WebClient, operations, serve},
+    http::{ClientError, Health, Listener, operations, serve},
     smtp::{MailSettings, Mailer, OutgoingMail},
     tls::Tls,
 };
+use symphony_client::WebClient;
+use symphony_config as config;
+use symphony_shop as shop;
+use symphony_store::Store;
 use symphony_test_support::{free_port, until};
 use symphony_tests::{
     cluster::{Cluster, programs, until_ready},
+    database::Database,
     runtime::block_on,
     servers::{
         certificates::{Certificate, Certificates},
-        postgres,
-        postgres::Postgres,
-        rabbitmq,
-        rabbitmq::RabbitMq,
+        postgres::{self, Postgres},
+        rabbitmq::{self, RabbitMq},
         smtp::SmtpServer,
         trial,
         vsftpd::Vsftpd,
@@ -88,7 +89,7 @@ async fn amqps() {
     server.certify(&trusted.nameless());
     server.start();
     let attempt = async |host: &str, tls: &Tls| {
-        let broker = broker::open_with_tls(&server.tls_url(host), "items", tls).await.unwrap();
+        let broker = broker::open(&server.tls_url(host), "items", None, tls).await.unwrap();
         let result = until("an attempt to connect", || async {
             match broker.health() {
                 Err(BrokerError::Disconnected(reason)) if reason == "connecting" => None,
@@ -100,7 +101,7 @@ async fn amqps() {
         result
     };
     // On a busy machine the first attempt may take too long.
-    let broker = broker::open_with_tls(&server.tls_url("localhost"), "items", &trusted.client()).await.unwrap();
+    let broker = broker::open(&server.tls_url("localhost"), "items", None, &trusted.client()).await.unwrap();
     until("a connection", || async { broker.health().ok() }).await;
     broker.close().await;
     assert_wrong_name(&attempt("127.0.0.1", &trusted.client()).await.unwrap_err());
@@ -108,7 +109,7 @@ async fn amqps() {
     server.stop();
     server.certify(&trusted.expired());
     server.start();
-    let broker = broker::open_with_tls(&server.tls_url("localhost"), "items", &trusted.client()).await.unwrap();
+    let broker = broker::open(&server.tls_url("localhost"), "items", None, &trusted.client()).await.unwrap();
     let error = until("an attempt to connect", || async {
         broker.health().err().filter(|error| !error.to_string().contains("connecting"))
     })
@@ -123,7 +124,7 @@ async fn postgresql() {
     let url = server.create_database() + "?sslmode=verify-full";
     let localhost = url.replace("127.0.0.1", "localhost");
     server.certify(&trusted.nameless());
-    let attempt = async |url: &str, tls: Tls| Database::open_with_tls(url, &tls).await;
+    let attempt = async |url: &str, tls: Tls| Store::open(url, Some(&tls)).await;
     attempt(&localhost, trusted.client()).await.unwrap().close().await;
     assert_wrong_name(&attempt(&url, trusted.client()).await.unwrap_err());
     assert_wrong_authority(&attempt(&localhost, stranger.client()).await.unwrap_err());
@@ -168,7 +169,7 @@ async fn mails(scheme: &str, start: fn(&Certificate) -> SmtpServer) {
             timeout: MailSettings::TIMEOUT,
         };
         let mail = OutgoingMail { id: "row-1".to_owned(), subject: "Hello".to_owned(), text: "World\n".to_owned() };
-        Mailer::with_tls(&settings, &tls).unwrap().send(&mail).await
+        Mailer::new(&settings, &tls, None).unwrap().send(&mail).await
     };
     let server = start(&trusted.nameless());
     attempt(&server, "localhost", trusted.client()).await.unwrap();
@@ -189,7 +190,7 @@ async fn https() {
         tokio::spawn(serve(Listener::new(socket, &tls), operations(&Health::new()), stop.clone()));
         port
     };
-    let attempt = async |url: String, tls: Tls| WebClient::with_tls(&tls, None).unwrap().leader(&url).await;
+    let attempt = async |url: String, tls: Tls| WebClient::new(&tls, None).unwrap().leader(&url).await;
     let port = start(trusted.nameless()).await;
     let answer = Visitor::trusting(&trusted.ca()).get(&format!("https://localhost:{port}/healthz")).await;
     assert_eq!(answer.text().await.unwrap(), "alive\n");
@@ -220,7 +221,7 @@ async fn assert_plain_http_leads_to_https(port: u16) {
     }
 
     // A manager must not give its items up because of a wrong URL.
-    let error = WebClient::anonymous().unwrap().leader(&plain).await.unwrap_err();
+    let error = WebClient::new(&Tls::new(None).unwrap(), None).unwrap().leader(&plain).await.unwrap_err();
     assert!(matches!(&error, ClientError::Unavailable(reason) if reason.contains("https://")), "{error}");
 }
 
@@ -271,7 +272,7 @@ async fn pipeline() {
         Vsftpd::USER,
         smtp.address()
     );
-    let site = config::Site { delay: Duration::ZERO, ..shop::site(&format!("https://{shop_address}")) };
+    let site = config::Site { delay: Some(Duration::ZERO), ..shop::site(&format!("https://{shop_address}")) };
     let encrypted = format!("{database}?sslmode=verify-full");
     let cluster = Cluster::over("https", PROGRAM, 1, &broker.tls_url("127.0.0.1"), &encrypted, &more, site);
     let mut roles: Vec<Symphony> = ["shop", "manager"].map(|role| cluster.start(role, &[])).into();

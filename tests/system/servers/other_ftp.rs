@@ -15,8 +15,8 @@ use std::{
 
 use libtest_mimic::Trial;
 use serde_json::Value;
-use symphony::shop;
-use symphony_adapters::database::{Page, StoredFile};
+use symphony_model::records::{Page, StoredFile};
+use symphony_shop as shop;
 use symphony_test_support::{free_port, until};
 use symphony_tests::{
     cluster::{Cluster, TOKEN},

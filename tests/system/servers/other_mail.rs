@@ -4,9 +4,10 @@ use std::process::Command;
 
 use libtest_mimic::Trial;
 use symphony_adapters::{
-    database::Counts,
     smtp::{MailError, MailSettings, Mailer, OutgoingMail},
+    tls::Tls,
 };
+use symphony_model::records::Counts;
 use symphony_test_support::until;
 use symphony_tests::{
     database::{leader, run},
@@ -28,7 +29,9 @@ pub(crate) fn trials() -> Vec<Trial> {
 
 async fn send(url: String, to: &str) -> Result<(), MailError> {
     let (from, to) = ("symphony@example.org".to_owned(), vec![to.to_owned()]);
-    let mailer = Mailer::new(&MailSettings { url, from, to, timeout: MailSettings::TIMEOUT }).unwrap();
+    let mailer =
+        Mailer::new(&MailSettings { url, from, to, timeout: MailSettings::TIMEOUT }, &Tls::new(None).unwrap(), None)
+            .unwrap();
     mailer.send(&OutgoingMail { id: "row-1".into(), subject: "Hello".into(), text: "World".into() }).await
 }
 

@@ -13,9 +13,10 @@ use std::sync::{Arc, OnceLock};
 
 use libtest_mimic::Trial;
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
-use symphony_adapters::database::{Database, DatabaseError, Outcome};
+use symphony_model::records::Outcome;
+use symphony_store::DatabaseError;
 use symphony_tests::{
-    database::{incoming, open_as_leader, run},
+    database::{Database, incoming, open_as_leader, run},
     servers::{
         impossible,
         pgbouncer::PgBouncer,

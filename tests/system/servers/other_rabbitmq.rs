@@ -13,12 +13,13 @@ use std::sync::{Arc, OnceLock};
 
 use libtest_mimic::Trial;
 use serde_json::{Value, json};
-use symphony::{config, shop};
-use symphony_adapters::{
-    broker::Message,
-    http::api::{DeadLetterInfo, DeadList},
+use symphony_adapters::broker::Message;
+use symphony_config as config;
+use symphony_model::{
+    api::{DeadLetterInfo, DeadList},
     item::Item,
 };
+use symphony_shop as shop;
 use symphony_test_support::until;
 use symphony_tests::{
     cluster::{Cluster, TOKEN},

@@ -7,11 +7,15 @@ use std::{
 
 use libtest_mimic::Trial;
 use sqlx::{Connection, PgConnection};
-use symphony_adapters::database::{Database, DatabaseError, ItemQuery, MailText, Outcome, Token};
 use symphony_adapters::sql;
+use symphony_model::{
+    listing::ItemSelection,
+    records::{MailText, Outcome, Token},
+};
+use symphony_store::DatabaseError;
 use symphony_test_support::until;
 use symphony_tests::{
-    database::{assert_fenced, incoming, leader, open_as_leader, run},
+    database::{Database, assert_fenced, incoming, leader, open_as_leader, run},
     proxy::Proxy,
     servers::{
         self,
@@ -323,7 +327,7 @@ async fn a_rare_word_costs_no_more_of_the_index_beside_a_common_one(url: String)
     for search in ["31415", "product 31415", "lamps 31415 al serial-"] {
         let before = pages_of_the_index(&mut session).await;
         let database = Database::open(&url).await.unwrap();
-        let query = ItemQuery { search: Some(search.into()), ..ItemQuery::default() };
+        let query = ItemSelection { search: Some(search.into()), ..ItemSelection::default() };
         let found = database.items(&query).await.unwrap().rows;
         assert_eq!(found.iter().map(|stored| stored.item.id.as_str()).collect::<Vec<_>>(), ["item-31415"]);
         database.close().await;

@@ -16,7 +16,10 @@ use lapin::{
     types::{AMQPValue, FieldTable},
 };
 use libtest_mimic::Trial;
-use symphony_adapters::broker::{self, Broker, BrokerError, Depth};
+use symphony_adapters::{
+    broker::{self, Broker, BrokerError, Depth},
+    tls::Tls,
+};
 use symphony_test_support::{in_time, until};
 use symphony_tests::{
     proxy::Proxy,
@@ -241,7 +244,7 @@ async fn binding_returns(url: String) {
     let exchange = "amq.fanout";
     let (connection, channel) = channel(&url).await;
     let tls = symphony_adapters::tls::Tls::new(None).unwrap();
-    let broker = symphony_adapters::broker::open_with_exchange(&url, queue, Some(exchange), &tls).await.unwrap();
+    let broker = symphony_adapters::broker::open(&url, queue, Some(exchange), &tls).await.unwrap();
     let is_routed = async || {
         // This declares a missing queue.
         broker.depth().await.ok()?;
@@ -260,7 +263,7 @@ async fn missing_exchange(url: String) {
     let exchange = "created-late";
     let (_connection, channel) = channel(&url).await;
     let tls = symphony_adapters::tls::Tls::new(None).unwrap();
-    let broker = symphony_adapters::broker::open_with_exchange(&url, "unbound", Some(exchange), &tls).await.unwrap();
+    let broker = symphony_adapters::broker::open(&url, "unbound", Some(exchange), &tls).await.unwrap();
     until("a healthy broker", async || broker.health().ok()).await;
 
     let found = watch::Sender::default();
@@ -289,7 +292,7 @@ async fn declared_otherwise(url: String) {
     let queue = "classic";
     let (_connection, channel) = channel(&url).await;
     channel.queue_declare(queue.into(), QueueDeclareOptions::durable(), Default::default()).await.unwrap();
-    let broker = broker::open(&url, queue).await.unwrap();
+    let broker = broker::open(&url, queue, None, &Tls::new(None).unwrap()).await.unwrap();
     let told = async || {
         matches!(broker.health(), Err(BrokerError::Disconnected(why)) if why.contains("PRECONDITION_FAILED"))
             .then_some(())
@@ -319,7 +322,7 @@ fn restarts_lose_nothing() {
     let mut node = RabbitMq::new();
     let url = node.url();
     block_on(async move {
-        let broker = broker::open(&url, "stream").await.unwrap();
+        let broker = broker::open(&url, "stream", None, &Tls::new(None).unwrap()).await.unwrap();
         assert!(matches!(broker.health(), Err(BrokerError::Disconnected(_))));
         let mut consumer = broker.consume(20).await.unwrap();
         let (stop, count) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicUsize::new(0)));
@@ -399,7 +402,8 @@ async fn in_background(mut node: RabbitMq, act: fn(&mut RabbitMq)) -> RabbitMq {
 async fn silent_peer() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
-    let broker = broker::open(&format!("amqp://127.0.0.1:{port}"), "silent").await.unwrap();
+    let broker =
+        broker::open(&format!("amqp://127.0.0.1:{port}"), "silent", None, &Tls::new(None).unwrap()).await.unwrap();
     let (mut first, _) = listener.accept().await.unwrap();
     let (_second, _) = in_time(listener.accept()).await.unwrap().unwrap();
     assert!(matches!(broker.health(), Err(BrokerError::Disconnected(_))));

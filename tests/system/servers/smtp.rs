@@ -3,7 +3,10 @@
 use std::time::{Duration, Instant};
 
 use libtest_mimic::Trial;
-use symphony_adapters::smtp::{MailError, MailSettings, Mailer, OutgoingMail};
+use symphony_adapters::{
+    smtp::{MailError, MailSettings, Mailer, OutgoingMail},
+    tls::Tls,
+};
 use symphony_tests::{
     runtime::block_on,
     servers::{smtp::SmtpServer, trial},
@@ -33,7 +36,8 @@ const TIMEOUT: Duration = Duration::from_secs(15);
 
 fn mailer(url: &str, to: &str) -> Mailer {
     let (from, to) = ("Symphony <symphony@example.org>".to_owned(), vec![to.to_owned()]);
-    Mailer::new(&MailSettings { url: url.to_owned(), from, to, timeout: TIMEOUT }).unwrap()
+    Mailer::new(&MailSettings { url: url.to_owned(), from, to, timeout: TIMEOUT }, &Tls::new(None).unwrap(), None)
+        .unwrap()
 }
 
 fn plain(server: &SmtpServer, to: &str) -> Mailer {
@@ -99,12 +103,16 @@ async fn answers(server: SmtpServer) {
 
 async fn drops_and_hangs(server: SmtpServer) {
     for trouble in ["drop-rcpt", "drop-data", "hang-rcpt", "hang-data"] {
-        let mailer = Mailer::new(&MailSettings {
-            url: format!("smtp://{}", server.address()),
-            from: "symphony@example.org".to_owned(),
-            to: vec!["ops@example.org".to_owned(), format!("{trouble}@example.org")],
-            timeout: TIMEOUT,
-        })
+        let mailer = Mailer::new(
+            &MailSettings {
+                url: format!("smtp://{}", server.address()),
+                from: "symphony@example.org".to_owned(),
+                to: vec!["ops@example.org".to_owned(), format!("{trouble}@example.org")],
+                timeout: TIMEOUT,
+            },
+            &Tls::new(None).unwrap(),
+            None,
+        )
         .unwrap();
         let start = Instant::now();
         let result = mailer.send(&mail("a", "b")).await;

@@ -6,10 +6,12 @@ use futures_util::future::try_join_all;
 use libtest_mimic::Trial;
 use sha2::{Digest as _, Sha256};
 use sqlx::{AssertSqlSafe, Connection as _, SqliteConnection};
-use symphony_adapters::database::{Database, NewFile, Outcome, Retention};
-use symphony_model::change::ChangeQuery;
+use symphony_model::{
+    change::ChangeQuery,
+    records::{NewFile, Outcome, Retention},
+};
 use symphony_tests::{
-    database::{assert_fenced, incoming, leader, open_as_leader, promote, run},
+    database::{Database, assert_fenced, incoming, leader, open_as_leader, promote, run},
     servers::trial,
 };
 

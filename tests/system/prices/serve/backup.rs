@@ -9,11 +9,10 @@ use std::{
 
 use libtest_mimic::Trial;
 use sqlx::{Connection as _, SqliteConnection};
-use symphony_adapters::database::Database;
 use symphony_adapters::secret::current_user;
 use symphony_test_support::wait_until;
 use symphony_tests::{
-    database::{incoming, open_as_leader},
+    database::{Database, incoming, open_as_leader},
     runtime::block_on,
     servers::{impossible, trial},
 };

@@ -3,9 +3,8 @@
 use libtest_mimic::Trial;
 use reqwest::Method;
 use serde_json::json;
-use symphony_adapters::database::Database;
 use symphony_test_support::until;
-use symphony_tests::{feeds::upload, runtime::block_on, servers::trial};
+use symphony_tests::{database::Database, feeds::upload, runtime::block_on, servers::trial};
 
 use super::Serve;
 

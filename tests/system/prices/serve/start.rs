@@ -5,10 +5,10 @@ use std::fs;
 use libtest_mimic::Trial;
 use reqwest::Method;
 use serde_json::json;
-use symphony_adapters::database::Database;
 use symphony_test_support::{free_port, until};
 use symphony_tests::{
     cluster::Cluster,
+    database::Database,
     runtime::block_on,
     servers::{
         postgres::{PROGRAMS, Postgres},

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use sqlx::{Connection as _, PgConnection, migrate::Migrator};
-use symphony_adapters::database::{Database, ItemQuery};
-use symphony_tests::servers::postgres::Postgres;
+use symphony_model::listing::ItemSelection;
+use symphony_tests::{database::Database, servers::postgres::Postgres};
 
 use super::{assert_refused, assert_stores, database_name, execute, new_account, number};
 
@@ -65,7 +65,7 @@ pub(super) async fn a_search_works_without_standard_conforming_strings(server: &
     assert_stores(&url).await;
     let database = Database::open(&url).await.unwrap();
     for (search, found) in [("lamps", 1), ("la_ps", 0), ("lamps\\", 0)] {
-        let query = ItemQuery { search: Some(search.into()), ..ItemQuery::default() };
+        let query = ItemSelection { search: Some(search.into()), ..ItemSelection::default() };
         assert_eq!(database.items(&query).await.unwrap().rows.len(), found, "{search}");
     }
 }

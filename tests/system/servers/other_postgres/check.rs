@@ -2,12 +2,12 @@
 
 use std::fs;
 
-use symphony_adapters::{
-    database::{Database, check::check},
-    finding::Finding,
-    tls::Tls,
+use symphony_adapters::{finding::Finding, tls::Tls};
+use symphony_store::check::check;
+use symphony_tests::{
+    database::Database,
+    servers::postgres::{PASSWORD, Postgres},
 };
-use symphony_tests::servers::postgres::{PASSWORD, Postgres};
 
 use super::{database_name, execute, new_account, number};
 

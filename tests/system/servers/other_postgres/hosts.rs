@@ -2,11 +2,11 @@
 
 use std::{net::TcpListener, time::Duration};
 
-use symphony::config::Sources;
-use symphony_adapters::database::{Database, Outcome};
+use symphony_config::Sources;
+use symphony_model::records::Outcome;
 use symphony_test_support::{free_port, until};
 use symphony_tests::{
-    database::{incoming, open_as_leader},
+    database::{Database, incoming, open_as_leader},
     proxy::Proxy,
     servers::postgres::{PASSWORD, Postgres},
 };

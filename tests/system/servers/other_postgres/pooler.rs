@@ -1,9 +1,11 @@
 //! PgBouncer between the roles and the server.
 
 use sqlx::{ConnectOptions as _, postgres::PgConnectOptions};
-use symphony_adapters::database::Database;
 use symphony_test_support::until;
-use symphony_tests::servers::{pgbouncer::PgBouncer, postgres::Postgres};
+use symphony_tests::{
+    database::Database,
+    servers::{pgbouncer::PgBouncer, postgres::Postgres},
+};
 
 use super::{assert_refused, assert_stores, check::assert_fault};
 

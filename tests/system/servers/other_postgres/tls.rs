@@ -1,8 +1,12 @@
 //! Which certificates of a server are accepted.
 
-use symphony_adapters::{database::Database, tls::Tls};
+use symphony_adapters::tls::Tls;
+use symphony_store::Store;
 use symphony_test_support::until;
-use symphony_tests::servers::{certificates::Certificates, postgres::Postgres};
+use symphony_tests::{
+    database::Database,
+    servers::{certificates::Certificates, postgres::Postgres},
+};
 
 use super::assert_stores;
 
@@ -18,7 +22,7 @@ pub(super) async fn a_required_connection_verifies_the_named_authority() {
     server.certify(&trusted.nameless());
     assert_wrong_authority(&with_root(&stranger.ca()), &no_ca).await;
     assert_wrong_authority(&url, &stranger.client()).await;
-    Database::open_with_tls(&with_root(&trusted.ca()), &stranger.client()).await.unwrap();
+    Store::open(&with_root(&trusted.ca()), Some(&stranger.client())).await.unwrap();
     Database::open(&url).await.unwrap();
 
     let own_authority = stranger.self_signed();
@@ -46,6 +50,6 @@ pub(super) async fn a_file_of_authorities_excludes_the_public_ones() {
 }
 
 async fn assert_wrong_authority(url: &str, tls: &Tls) {
-    let error = Database::open_with_tls(url, tls).await.unwrap_err().to_string();
+    let error = Store::open(url, Some(tls)).await.unwrap_err().to_string();
     assert!(error.contains("wrong authority"), "{error}");
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use symphony_adapters::http::pipeline::{PipelineReport, StageName};
+use symphony_model::pipeline::{PipelineReport, StageName};
 use symphony_test_support::until;
 use symphony_tests::queue::{ready, settles_at};
 use tokio::net::TcpListener;
