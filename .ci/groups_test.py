@@ -37,7 +37,7 @@ class Groups(unittest.TestCase):
         self.words(".ci/run $(.ci/groups --paths adapters/src/broker/amqp.rs)")
         self.assertLessEqual({"chaos", "compose"}, set(self.words("cat ran")))
 
-    def test_migrations_formats_and_facades_also_need_the_latest_release(self) -> None:
+    def test_migrations_formats_and_promised_names_also_need_the_latest_release(self) -> None:
         for path in ["adapters/store/migrations/sqlite/new.sql", "core/src/stored.rs", "adapters/src/lib.rs"]:
             *of_area, last = self.words(f".ci/groups --paths {path}")
             self.assertEqual(last, "latest-release", path)

@@ -14,8 +14,7 @@ import tomllib
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-# The packages with features, and their folders.
-PACKAGES = {"symphony-protocols": ROOT / "adapters/protocols", "symphony-adapters": ROOT / "adapters"}
+ADAPTERS = ROOT / "adapters"
 # As in .ci/steps/lint, so that nothing is compiled again.
 CLIPPY = ["clippy", "--workspace", "--all-targets", "--features=symphony-tests/full", "--locked"]
 CLIPPY += ["--message-format=json", "--", "-D", "warnings"]
@@ -25,11 +24,10 @@ Libraries = dict[tuple[str, str], Path]
 
 
 def main() -> None:
-    features = tomllib.loads((ROOT / "adapters/Cargo.toml").read_text())["features"].keys() - {"default"}
+    features = tomllib.loads((ADAPTERS / "Cargo.toml").read_text())["features"].keys() - {"default"}
     libraries = compiled_libraries()
-    for package in PACKAGES:
-        if failed := [name or "no feature" for name in ["", *features] if not compiles(package, name, libraries)]:
-            sys.exit(f"{package} does not compile with only: {', '.join(failed)}")
+    if failed := [name or "no feature" for name in ["", *features] if not compiles(name, libraries)]:
+        sys.exit(f"the adapters do not compile with only: {', '.join(failed)}")
 
 
 def compiled_libraries() -> Libraries:
@@ -46,9 +44,9 @@ def compiled_libraries() -> Libraries:
     return libraries
 
 
-def compiles(own: str, feature: str, libraries: Libraries) -> bool:
-    """Returns whether a package compiles with one feature. The compiler prints its errors."""
-    selection = [f"--package={own}", "--no-default-features", f"--features={feature}", "--locked"]
+def compiles(feature: str, libraries: Libraries) -> bool:
+    """Returns whether the adapters compile with one feature. The compiler prints its errors."""
+    selection = ["--package=symphony-adapters", "--no-default-features", f"--features={feature}", "--locked"]
     tree = cargo("tree", *selection, "--edges=normal", "--depth=1", "--prefix=none", "--format={lib}|{p}|{f}")
     (_, _, enabled), *dependencies = (line.split("|") for line in tree)
     options = [f'--cfg=feature="{name}"' for name in enabled.split(",") if name]
@@ -57,9 +55,9 @@ def compiles(own: str, feature: str, libraries: Libraries) -> bool:
     options += {f"-Ldependency={file.parent}" for file in libraries.values()}
     package = tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]["package"]
     options += [f"--edition={package['edition']}", "--crate-type=lib", "--emit=metadata", "--deny=warnings"]
-    environment = os.environ | {"CARGO_MANIFEST_DIR": str(PACKAGES[own]), "CARGO_PKG_VERSION": package["version"]}
+    environment = os.environ | {"CARGO_MANIFEST_DIR": str(ADAPTERS), "CARGO_PKG_VERSION": package["version"]}
     with tempfile.TemporaryDirectory() as folder:
-        command = ["rustc", str(PACKAGES[own] / "src/lib.rs"), "--crate-name=checked", f"--out-dir={folder}", *options]
+        command = ["rustc", str(ADAPTERS / "src/lib.rs"), "--crate-name=checked", f"--out-dir={folder}", *options]
         return subprocess.run(command, cwd=ROOT, env=environment, check=False).returncode == 0
 
 

@@ -1,6 +1,10 @@
-"""Builds each Rust example of docs/library.md as a reader would: in a crate outside the checkout, from git.
+"""Builds the manual's Rust programs for a PC as a reader would: in a crate outside the checkout, from git.
 
-The crate gets the latest commit, and its other dependencies in the versions of that commit's lock file.
+Usage: library.py [COMMIT]
+
+The programs are those of docs/library.md, of the core's front page, of the folders `examples`, and the list of promised
+names. They come from COMMIT, which is the latest commit by default. The libraries always come from the latest commit,
+and their dependencies from its lock file. tests/firmware/outside.py does the same for firmware.
 """
 
 import re
@@ -19,24 +23,42 @@ edition = "2024"
 [lints.rust]
 warnings = "deny"
 """
+NAMES = "adapters/tests/promised_names.rs"
 
 
-def main() -> None:
-    page = (ROOT / "docs/library.md").read_text()
+def main(commit: str = "HEAD") -> None:
+    page = show(commit, "docs/library.md")
     (dependencies,) = blocks(page, "toml")
+    dependencies += 'symphony-raft = { git = "URL" }\n'
     dependencies = dependencies.replace('"URL"', f'"{ROOT.as_uri()}", rev = "{git("rev-parse", "HEAD").strip()}"')
-    examples = blocks(page, "rust")
+
+    sources = {f"src/bin/page-{number}.rs": code for number, code in enumerate(blocks(page, "rust"), start=1)}
+    for path in files(commit, "core/examples/", "adapters/examples/"):
+        sources[f"src/bin/{Path(path).name}"] = show(commit, path)
+    for path in files(commit, NAMES):
+        sources[f"tests/{Path(path).name}"] = show(commit, path)
+    front_page = re.findall(r"^//!.*\n", show(commit, "core/src/lib.rs"), re.MULTILINE)
+    sources["src/lib.rs"] = "".join(front_page)
 
     with tempfile.TemporaryDirectory() as folder:
         crate = Path(folder)
-        (crate / "Cargo.toml").write_text(PACKAGE + dependencies)
-        (crate / "src/bin").mkdir(parents=True)
-        for number, example in enumerate(examples, start=1):
-            (crate / f"src/bin/example-{number}.rs").write_text(example)
+        for name, text in {"Cargo.toml": PACKAGE + dependencies, **sources}.items():
+            (crate / name).parent.mkdir(parents=True, exist_ok=True)
+            (crate / name).write_text(text)
 
         lock(crate)
-        subprocess.run(["cargo", "build", "--locked", f"--target-dir={ROOT}/target/library"], cwd=crate, check=True)
-    print(f"ok: {len(examples)} examples")
+        options = ["--locked", f"--target-dir={ROOT}/target/library"]
+        subprocess.run(["cargo", "build", "--all-targets", *options], cwd=crate, check=True)
+        subprocess.run(["cargo", "test", "--doc", *options], cwd=crate, check=True)
+    print(f"ok: {len(sources)} programs of {commit}")
+
+
+def files(commit: str, *paths: str) -> list[str]:
+    return git("ls-tree", "--name-only", commit, *paths).split()
+
+
+def show(commit: str, path: str) -> str:
+    return git("show", f"{commit}:{path}")
 
 
 def blocks(page: str, language: str) -> list[str]:
@@ -45,7 +67,7 @@ def blocks(page: str, language: str) -> list[str]:
 
 def lock(crate: Path) -> None:
     """Derives the lock file of a crate from the committed one."""
-    committed = git("show", "HEAD:Cargo.lock")
+    committed = show("HEAD", "Cargo.lock")
     file = crate / "Cargo.lock"
     file.write_text(committed)
     subprocess.run(["cargo", "update", "--workspace", "--quiet"], cwd=crate, check=True)
@@ -63,4 +85,4 @@ def git(*arguments: str) -> str:
 
 
 if __name__ == "__main__":
-    main()
+    main(*sys.argv[1:])

@@ -32,9 +32,7 @@ from waiting import DEADLINE, wait_for
 HERE = Path(__file__).resolve().parent
 EVENTS = {"price_fell": 10, "price_below": "90 EUR", "back_in_stock": True}
 GENERAL_EVENTS = {**EVENTS, "out_of_stock": True, "new": True, "gone": True}
-# These came with the watchlist.
 WATCHLIST_EVENTS = {"target": "90 EUR", "any_fall": True, "price_rose": 0}
-# In release 0.2.2, a race decides whether a rule with a percentage also reports its target. So no rule has both.
 OWN_EVENTS = {"percentage": {"price_fell": 10, "per_product": True}, "each-variant": EVENTS}
 COMMANDS = ["status", "site ls", "site show deleted", "site show unknown", "feed show list-cut", "alerts test"]
 # Times, counters and words for people. Only their presence is compared.
@@ -87,16 +85,15 @@ class Installation(User):
     def text(self, path: str, method: str = "GET", body: bytes | None = None) -> str:
         return self.send(method, path, body, {"Authorization": f"Bearer {self.token}"})
 
-    def set_up(self, has_watchlist: bool) -> None:
+    def set_up(self) -> None:
         webhook = {"webhook": f"{self.shop}/{self.folder.name}"}
         self.api("/v1/rules/general", "PUT", {**GENERAL_EVENTS, **webhook})
-        if has_watchlist:
-            self.api("/v1/rules/targets", "PUT", {**WATCHLIST_EVENTS, **webhook})
+        self.api("/v1/rules/targets", "PUT", {**WATCHLIST_EVENTS, **webhook})
         for name in PRODUCTS:
             url = f"{self.shop}/{name}{QUERIES.get(name, '')}"
             site = {"name": name, "start": [url], "products_only": True, "every": "1d"}
             own = OWN_EVENTS.get(name, {**WATCHLIST_EVENTS, "back_in_stock": True, "per_product": True})
-            rule = {**(own if has_watchlist else EVENTS), **webhook}
+            rule = {**own, **webhook}
             self.api("/v1/imports", "POST", {"sites": [{"site": site, "rule": rule}]})
         for name in LISTS:
             self.api(f"/v1/feeds/{name}", "PUT", {"upload": True})
@@ -108,7 +105,7 @@ class Installation(User):
             if day < len(days):
                 self.text(f"/v1/uploads?feed={name}&name={day}.csv", "POST", days[day].encode())
 
-    def end_day(self, day: int, has_watchlist: bool) -> None:
+    def end_day(self, day: int) -> None:
         def next_runs() -> dict[str, Any] | None:
             runs = {site["name"]: site["last_run"] for site in self.api("/v1/sites")["rows"]}
             return runs if all(runs[name] != self.last_runs[name] for name in PRODUCTS) else None
@@ -121,9 +118,9 @@ class Installation(User):
         wait_for("the lists", are_lists_read)
         for item in sorted(self.api("/v1/items?limit=200")["rows"], key=lambda item: item["title"]):
             self.seen[item["site"]][f"items of day {day}"].append(item)
-        for held in self.api("/v1/held-lists") if has_watchlist else ():
+        for held in self.api("/v1/held-lists"):
             self.seen[held["feed"]][f"held on day {day}"].append(held["state"])
-        for name in PRODUCTS if has_watchlist else ():
+        for name in PRODUCTS:
             self.seen[name][f"watchlist of day {day}"].append(self.api(f"/v1/watchlist/{name}"))
             self.seen[name]["prices"] = self.api(f"/v1/watchlist/{name}/prices")["steps"]
 
@@ -173,15 +170,14 @@ def live_histories(old: Path, new: Path, folder: Path) -> list[Observations]:
         threading.Thread(target=outside.serve_forever, daemon=True).start()
         stack.callback(outside.shutdown)
         both = [Installation(old, folder / "old", outside, stack), Installation(new, folder / "new", outside, stack)]
-        has_watchlist = any(table["name"] == "tracked_products" for table in both[0].rows("sqlite_master"))
         for each in both:
-            each.set_up(has_watchlist)
+            each.set_up()
         for day in range(DAYS):
             outside.day = day
             for each in both:
                 each.begin_day(day)
             for each in both:
-                each.end_day(day, has_watchlist)
+                each.end_day(day)
         for each in both:
             each.note_webhooks()
             each.note_exports()

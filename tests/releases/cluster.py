@@ -83,7 +83,7 @@ class Shop(http.server.BaseHTTPRequestHandler):
 
 
 class Cluster:
-    """Web nodes, a manager, a scraper and an FTP server. Its settings are those of the first release."""
+    """Web nodes, a manager, a scraper and an FTP server."""
 
     def __init__(self, folder, database, nodes=NODES):
         self.folder, self.database, self.running = Path(folder), database, {}

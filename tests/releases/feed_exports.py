@@ -1,4 +1,4 @@
-"""Checks that an upgrade keeps the exports of a feed: all of its CSV, and each column of XLSX that has one type.
+"""Checks that an upgrade keeps the exports of a feed, in CSV and in XLSX.
 
 Usage: feed_exports.py RELEASED_PROGRAM NEW_PROGRAM
 
@@ -20,14 +20,7 @@ from cluster import NODES, Cluster, Sqlite, run
 from waiting import wait_for
 
 LISTS = sorted((Path(__file__).parent / "samples/stations").iterdir())
-# The exports of earlier releases differ in ways that docs/older-releases.md names.
-FIRST_RELEASE = (0, 2, 6)
-# The only correction: release 0.2.6 takes this quantity for an IP address.
-BILLION_AS_TEXT = b"1.095.120.074"
-BILLION = b"1095120074"
 TIME = re.compile(rb"\d{4}-\d\d-\d\dT[\d:]+Z")
-# The cells of the samples that are no plain numbers.
-MARKER_OR_CODE = re.compile(r"0815|192\.168\..*|.*[^-\d.,].*")
 Column = list[str | float | None]
 
 
@@ -87,27 +80,15 @@ def exports(first: Path, later: Path, folder: Path) -> Iterator[Export]:
             yield export(later, folder)
 
 
-def is_mixed(column: Column) -> bool:
-    has_plain_text = any(isinstance(cell, str) and not MARKER_OR_CODE.fullmatch(cell) for cell in column)
-    return has_plain_text and any(isinstance(cell, float) for cell in column)
-
-
 def differences(before: Export, after: Export) -> Iterator[str]:
-    if after.csv != before.csv.replace(BILLION_AS_TEXT, BILLION):
+    if after.csv != before.csv:
         yield f"the CSV\n{before.csv.decode()}became\n{after.csv.decode()}"
     for heading, column in before.columns.items():
-        now = after.columns[heading]
-        if is_mixed(now):
-            yield f"{heading} has numbers and texts: {now}"
-        elif now != column and not is_mixed(column):
-            yield f"{heading}: {column} became {now}"
+        if after.columns[heading] != column:
+            yield f"{heading}: {column} became {after.columns[heading]}"
 
 
 def a_feed_exports_what_the_release_would(old: Path, new: Path, folder: Path) -> None:
-    version = run(old, folder, "--version").split()[1]
-    if tuple(map(int, version.split("."))) < FIRST_RELEASE:
-        return
-
     released = list(exports(old, old, folder / "released"))
     upgraded = list(exports(old, new, folder / "upgraded"))
     steps = zip(LISTS, released, upgraded, strict=True)

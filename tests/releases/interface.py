@@ -1,17 +1,17 @@
-"""Lists what a build offers to other programs, as a set of facts. A later build must offer them all."""
+"""Lists what a build offers to other programs, as a set of facts. A later build must offer them too."""
 
 import json
 import re
 
 from cluster import request, run
 
-# For a release without an OpenAPI document, and for answers that it does not describe.
+# These are asked too, because the OpenAPI document need not describe all of an answer.
 ROUTES = {
     "web": ["/leader", "/v1/election", "/v1/files", "/v1/items", "/v1/status", "/app/", "/healthz"],
     "manager": ["/v1/dead-files", "/v1/dead-letters", "/v1/dead-mails", "/v1/leader", "/healthz"],
 }
-RETRIES = ["dead-files/retry", "dead-letters/replay", "dead-letters/retry", "dead-mails/retry"]
-JSON_COMMANDS = ["dlq ls", "files ls", "mail ls", "dlq replay --all", "files retry --all", "mail retry --all"]
+RETRIES = ["dead-files/retry", "dead-letters/retry", "dead-mails/retry"]
+JSON_COMMANDS = ["dlq ls", "files ls", "mail ls", "dlq retry --all", "files retry --all", "mail retry --all"]
 
 
 def command_line(program, folder, command=()):
@@ -58,8 +58,8 @@ def answers(program, cluster):
             yield from fields(body, f"{role}: {method} {path} ")
     for role, port in ports.items():
         status, document = request(port, "/openapi.json")
-        if status == 200:
-            yield from openapi(document, role)
+        assert status == 200, f"{role} has no OpenAPI document"
+        yield from openapi(document, role)
     for command in JSON_COMMANDS:
         yield from fields(json.loads(run(program, cluster.folder, *command.split(), "--json")), f"{command} --json ")
 

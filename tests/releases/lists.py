@@ -12,19 +12,13 @@ from pathlib import Path
 from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
-# Releases before 0.2.3 read no JSON.
-JSON_SAMPLES = "tests/releases/samples/json/*"
 SAMPLES = [
     "tests/releases/samples/*/*.csv",
-    JSON_SAMPLES,
+    "tests/releases/samples/json/*",
     "node-linux/readers/feed/tests/files/*.*",
     "node-linux/shop/*.csv",
 ]
 SETTINGS = {"sizes.csv": 'key = ["Article", "Size"]', "makes.csv": 'key = ["Make", "Kind"]'}
-# The fields whose values some release has misread, by the name of the file without its ending.
-CORRECTED = {"sale": {"price"}, "styled": {"price", "price_2027"}}
-# Items that some release has made up: from a price that is struck out, or with the make of the row above.
-MADE_UP = {"styled": {"sku": "S3"}, "makes": {"make": "Acme", "kind": "Chisel"}}
 Fields = dict[str, Any]
 
 
@@ -39,16 +33,14 @@ def read(program: Path, sample: Path, folder: Path) -> dict[str, Fields]:
     return {item["id"]: item["fields"] for item in items if item.get("site") == "list"}
 
 
-def differences(before: dict[str, Fields], after: dict[str, Fields], sample: str) -> Iterator[str]:
+def differences(before: dict[str, Fields], after: dict[str, Fields]) -> Iterator[str]:
     for item_id, fields in before.items():
-        if sample in MADE_UP and MADE_UP[sample].items() <= fields.items():
-            continue
         if item_id not in after:
             yield f"no item has the id of {fields}"
             continue
         for name, value in fields.items():
             now = after[item_id].get(name)
-            if now is None or (now != value and name not in CORRECTED.get(sample, ())):
+            if now != value:
                 yield f"{name}: {value!r} became {now!r}"
 
 
@@ -60,8 +52,8 @@ def lists_keep_their_ids_and_fields(old: Path, new: Path, folder: Path) -> None:
             before = read(old, sample, folder)
             after = read(new, sample, folder)
             items += len(before)
-            found += [f"{sample.name}: {it}" for it in differences(before, after, sample.stem)]
-        assert items or pattern == JSON_SAMPLES, f"the release reads nothing of {pattern}"
+            found += [f"{sample.name}: {it}" for it in differences(before, after)]
+        assert items, f"the release reads nothing of {pattern}"
         print(f"  {items} items of {pattern}", flush=True)
     assert not found, "lists are read differently:\n" + "\n".join(found)
 

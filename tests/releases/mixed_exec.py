@@ -33,8 +33,8 @@ class Nodes(ExitStack):
 
     def start(self, node, program):
         settings = [f"node.operations={self.address[node]}", f"node.state={node}.state"]
-        # Longer than the lease, after which a release without this setting would start its copy.
-        settings += ["node.stop_timeout=2500ms"] * ("stop_timeout" in run(program, self.folder, "config", "example"))
+        # Longer than the lease, so a successor that waits only for that would start its copy too early.
+        settings.append("node.stop_timeout=2500ms")
         command = [program, "exec", f"--id={node}", f"--listen={self.address[node]}"]
         command += [*(f"--set={setting}" for setting in settings), "--", "sh", "-c", JOB]
         with open(self.folder / f"{node}.log", "a") as log:
@@ -68,6 +68,6 @@ def a_job_never_overlaps_during_an_upgrade(old, new, folder):
             nodes.start(upgraded, new)
             for node in moves:
                 nodes.move_job(node)
-        # The replay of node 3 needs the rules of the release.
+        # Node 3 still runs the release.
         assert nodes.ask("record", "--out=recording.json").returncode == 0
         run(new, folder, "replay", "recording.json")

@@ -32,9 +32,6 @@ SITES = """
     name = "address"
     start = ["{site}/kettle.html", "{site}/stool.html?size=2&colour=red"]
     fields.name.selector = "h1"
-"""
-# These came with the command `export`.
-AUTOMATIC_SITE_AND_FEEDS = """
     [[scraper.sites]]
     name = "automatic"
     start = ["{site}/list.html"]
@@ -77,8 +74,6 @@ COMMANDS = [
     "trace unknown",
     "web --set node.keys=missing.keys",
 ]
-# Release 0.2.2 has added these. Any further column must come only on request.
-ADDED_COLUMNS = {"the export changes.csv": ["reading"], "the export changes.xlsx": ["reading"]}
 # A list whose numbers differ from their texts. The upgrade comes after its first two articles.
 MEASURED = [
     "SKU;Name;Price;Load;Rating",
@@ -95,8 +90,6 @@ class Output:
 
     # These stay as they are.
     values: dict = field(default_factory=dict)
-    # These may gain only `ADDED_COLUMNS`.
-    columns: dict = field(default_factory=dict)
     # These may become more.
     facts: set = field(default_factory=set)
 
@@ -106,10 +99,10 @@ class Output:
         # JSON may begin with any field.
         self.values[f"first bytes of {name}"] = content[: 1 if form.startswith("json") else 4]
         if form == "csv":
-            self.columns[name] = next(csv.reader(io.StringIO(content.decode("utf-8-sig"))))
+            self.values[f"columns of {name}"] = next(csv.reader(io.StringIO(content.decode("utf-8-sig"))))
         elif form == "xlsx":
             sheet = ElementTree.fromstring(zipfile.ZipFile(io.BytesIO(content)).read("xl/worksheets/sheet1.xml"))
-            self.columns[name] = ["".join(cell.itertext()) for cell in sheet.find(".//{*}row")]
+            self.values[f"columns of {name}"] = ["".join(cell.itertext()) for cell in sheet.find(".//{*}row")]
         else:
             for text in content.splitlines() if form == "jsonl" else [content]:
                 self.facts.update(interface.fields(json.loads(text), f"field of {name}: "))
@@ -118,9 +111,6 @@ class Output:
         for name, value in self.values.items():
             if later.values.get(name) != value:
                 yield f"{name}: {value} became {later.values.get(name)}"
-        for name, columns in self.columns.items():
-            if later.columns.get(name) not in (columns, columns + ADDED_COLUMNS.get(name, [])):
-                yield f"columns of {name}: {columns} became {later.columns.get(name)}"
         yield from (f"gone: {fact}" for fact in sorted(self.facts - later.facts))
 
 
@@ -143,8 +133,8 @@ def sample_site():
             server.shutdown()
 
 
-def exit_codes(program, cluster, commands, when):
-    for command in commands:
+def exit_codes(program, cluster, when):
+    for command in COMMANDS:
         arguments = command.format(web=f"http://127.0.0.1:{cluster.port[1]}").split()
         ended = subprocess.run(
             [program, *arguments], cwd=cluster.folder, capture_output=True, timeout=3 * DEADLINE, check=False
@@ -152,9 +142,9 @@ def exit_codes(program, cluster, commands, when):
         yield f"exit code of `{command}` {when}", ended.returncode
 
 
-def scrape(program, cluster, settings, output):
+def scrape(program, cluster, output):
     """Notes the messages and reports of one run, and returns the ids of its items."""
-    run(program, cluster.folder, "scraper", "--once", *settings)
+    run(program, cluster.folder, "scraper", "--once")
     messages = Sqlite(cluster.folder / "queue.db").rows("broker_message")
     output.values["kinds of messages"] = sorted({message["content_type"] for message in messages})
     bodies = [json.loads(message["body"]) for message in messages]
@@ -174,23 +164,21 @@ def is_stored(cluster, scraped, lists):
         scraped <= {item["id"] for item in items}
         and {path.stem for path in lists} <= {item["site"] for item in items}
         and {path.name for path in cluster.folder.glob("ftp/[!.]*.*")} <= files
-        # Releases without price lists have no such table.
-        and (not lists or all(site["result"] for site in rows("sites")))
+        and all(site["result"] for site in rows("sites"))
     )
 
 
-def observe(program, folder, site, offered, settings):
-    """Runs a pipeline with the commands and features that the release has `offered`, and returns its output."""
-    output, has_exports = Output(), "symphony export" in offered
-    commands = [line for line in COMMANDS if line.startswith("-") or f"symphony {line.split()[0]}" in offered]
-    lists = list((SAMPLES / "lists").iterdir()) if has_exports else []
+def observe(program, folder, site):
+    """Runs a pipeline, and returns its output."""
+    output = Output()
+    lists = list((SAMPLES / "lists").iterdir())
     folder.mkdir()
     with Cluster(folder, Sqlite(folder / "symphony.db")) as cluster:
         with open(folder / "symphony.toml", "a") as config:
-            config.write((SITES + AUTOMATIC_SITE_AND_FEEDS * has_exports).format(site=site))
+            config.write(SITES.format(site=site))
         run(program, folder, "key", "gen", "cluster.keys")
         cluster.start(program, *NODES, "ftp")
-        scraped = scrape(program, cluster, settings, output)
+        scraped = scrape(program, cluster, output)
         for path in lists:
             shutil.copy(path, folder / "ftp")
         cluster.start(program, "manager")
@@ -199,14 +187,14 @@ def observe(program, folder, site, offered, settings):
         wait_for("all items, files and runs", lambda: is_stored(cluster, scraped, lists))
         items = cluster.database.rows("items")
         output.facts |= {f"item {item['title']!r} of {item['site']} with the id {item['id']}" for item in items}
-        for name in ("items", "changes", "sites", "files") if has_exports else ():
+        for name in ("items", "changes", "sites", "files"):
             for form in ("csv", "xlsx", "jsonl"):
                 run(program, folder, "export", name, "-o", f"{name}.{form}")
                 output.add_file(f"the export {name}.{form}", (folder / f"{name}.{form}").read_bytes())
         cluster.leader()
-        output.values.update(exit_codes(program, cluster, commands, "beside a cluster"))
+        output.values.update(exit_codes(program, cluster, "beside a cluster"))
         cluster.stop("manager", *NODES, "ftp")
-        output.values.update(exit_codes(program, cluster, commands, "without a cluster"))
+        output.values.update(exit_codes(program, cluster, "without a cluster"))
     return output
 
 
@@ -261,13 +249,10 @@ def a_feed_keeps_its_export(old: Path, new: Path, folder: Path) -> None:
             assert {sku: after[sku] for sku in before} == before, f"the export {before} became {after}"
 
 
-def the_output_stays(old, new, folder, settings):
-    """`settings` are those with which today's scraper gives the output of the release."""
-    offered = set(interface.command_line(old, folder))
+def the_output_stays(old, new, folder):
     with sample_site() as site:
-        before = observe(old, folder / "old", site, offered, [])
-        after = observe(new, folder / "new", site, offered, settings)
+        before = observe(old, folder / "old", site)
+        after = observe(new, folder / "new", site)
     differences = list(before.differences(after))
     assert not differences, "the output differs from the release's:\n" + "\n".join(differences)
-    if "symphony export" in offered:
-        a_feed_keeps_its_export(old, new, folder / "upgraded")
+    a_feed_keeps_its_export(old, new, folder / "upgraded")

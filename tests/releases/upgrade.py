@@ -1,13 +1,11 @@
 """Checks that the users of a release can upgrade to another build.
 
-Usage: upgrade.py RELEASED_PROGRAM NEW_PROGRAM [--stop-all] [--set=KEY=VALUE]...
+Usage: upgrade.py RELEASED_PROGRAM NEW_PROGRAM
 
-`--stop-all` is for a release whose nodes cannot talk to later ones. `--set` names a setting with which the new scraper
-gives the output of the release.
+A command, flag, route, field or metric may vanish only if the file `removed` names it.
 """
 
 import json
-import re
 import sys
 import tempfile
 import tomllib
@@ -15,7 +13,7 @@ from pathlib import Path
 
 import interface
 from behaviour import programs_see_the_same
-from cluster import NODES, Cluster, Sqlite, postgres, request, run, wait_for
+from cluster import NODES, Cluster, Sqlite, postgres, run, wait_for
 from feed_exports import a_feed_exports_what_the_release_would
 from lists import lists_keep_their_ids_and_fields
 from load import Load
@@ -25,11 +23,17 @@ from readings import an_upgrade_is_no_price_change
 from serve import the_folder_and_the_backup_of_serve_open
 
 TABLES = ["items", "inbox", "files", "file_ledger", "mails"]
+REMOVED = {line for line in Path(__file__).with_name("removed").read_text().splitlines() if not line.startswith("#")}
 
 
 def assert_kept(before, after, what):
     assert before, f"the release has no {what}"
     assert before <= after, f"{what} that are gone:\n" + "\n".join(sorted(map(str, before - after)))
+
+
+def assert_offered(before, after, what):
+    assert not REMOVED & after, f"these are in the file `removed`, but are still offered: {sorted(REMOVED & after)}"
+    assert_kept(before - REMOVED, after, what)
 
 
 def snapshot(database):
@@ -52,7 +56,7 @@ def assert_rows_kept(before, database):
 def settings_and_commands_stay(old, new, folder):
     versions = [run(program, folder, "--version").split()[1] for program in (old, new)]
     assert versions[0] != versions[1], f"the release has the version {versions[0]}, too: raise it in Cargo.toml"
-    assert_kept(*(set(interface.command_line(program, folder)) for program in (old, new)), "commands and flags")
+    assert_offered(*(set(interface.command_line(program, folder)) for program in (old, new)), "commands and flags")
     (folder / "example.toml").write_text(run(old, folder, "config", "example"))
     run(new, folder, "config", "check", "--config", "example.toml")
     before, after = (tomllib.loads(run(program, folder, "config", "show")) for program in (old, new))
@@ -105,11 +109,11 @@ def data_and_interfaces_stay(old, new, cluster):
     assert cluster.leader()[1] > term, f"the fencing token has fallen below {term}"
     assert_rows_kept(before, cluster.database)
     cluster.deliver(new)
-    assert_kept(offered, set(interface.answers(new, cluster)), "routes and fields")
+    assert_offered(offered, set(interface.answers(new, cluster)), "routes and fields")
     # A counter appears with its first event, which need not have happened.
     compiled = Path(new).read_bytes()
     known = {name for name in metrics if name.encode() in compiled}
-    assert_kept(metrics, interface.metrics(cluster) | known, "metrics")
+    assert_offered(metrics, interface.metrics(cluster) | known, "metrics")
     cluster.stop("manager")
     run(new, cluster.folder, "scraper", "--once")
     waiting = {row["content_type"] for row in Sqlite(cluster.folder / "queue.db").rows("broker_message")}
@@ -147,48 +151,23 @@ def a_rolling_upgrade_loses_nothing(old, new, cluster):
         deliver(new)
 
 
-def a_mixed_cluster_raises_an_alarm(old, new, cluster):
-    """An operator upgrades one node after the other, although the release does not allow it."""
-
-    def has_alarm():
-        page = request(cluster.port[1], "/metrics")[1]
-        return re.search(r'^symphony_alarm\{.*"peer_too_old".*\} 1', page, re.MULTILINE)
-
-    fill(cluster, old)
-    cluster.stop("manager")
-    with Load(cluster) as load:
-        load.goes_on()
-        for node in NODES:
-            cluster.stop(node)
-            cluster.start(new, node)
-            if node == 1:
-                wait_for("the alarm", has_alarm)
-        load.goes_on()
-        wait_for("the end of the alarm", lambda: not has_alarm())
-
-
-def main(old, new, *flags):
+def main(old, new):
     old, new = Path(old).resolve(), Path(new).resolve()
-    settings = [flag for flag in flags if flag.startswith("--set=")]
-    flags = tuple(flag for flag in flags if flag not in settings)
-    mixed = {(): a_rolling_upgrade_loses_nothing, ("--stop-all",): a_mixed_cluster_raises_an_alarm}[flags]
-    with_job = [] if flags else [a_job_never_overlaps_during_an_upgrade]
-    has_serve = re.search(r"^ +serve ", run(old, ".", "--help"), re.MULTILINE)
-    with_serve = [the_folder_and_the_backup_of_serve_open, programs_see_the_same] if has_serve else []
-    has_alerts = re.search(r"^ +alerts? ", run(old, ".", "--help"), re.MULTILINE)
-    with_alerts = [an_upgrade_is_no_price_change] if has_alerts else []
-    # Price lists came with the command `export`.
-    has_lists = re.search(r"^ +export ", run(old, ".", "--help"), re.MULTILINE)
-    with_lists = [lists_keep_their_ids_and_fields, a_feed_exports_what_the_release_would] if has_lists else []
-    optional = [*with_serve, *with_alerts, *with_lists, *with_job]
-    for check in (settings_and_commands_stay, the_folder_of_dev_opens, *optional):
+    for check in (
+        settings_and_commands_stay,
+        the_folder_of_dev_opens,
+        the_folder_and_the_backup_of_serve_open,
+        programs_see_the_same,
+        an_upgrade_is_no_price_change,
+        lists_keep_their_ids_and_fields,
+        a_feed_exports_what_the_release_would,
+        a_job_never_overlaps_during_an_upgrade,
+        the_output_stays,
+    ):
         print(check.__name__, flush=True)
         with tempfile.TemporaryDirectory() as folder:
             check(old, new, Path(folder))
-    print(the_output_stays.__name__, flush=True)
-    with tempfile.TemporaryDirectory() as folder:
-        the_output_stays(old, new, Path(folder), settings)
-    for check in (data_and_interfaces_stay, mixed):
+    for check in (data_and_interfaces_stay, a_rolling_upgrade_loses_nothing):
         print(check.__name__, "on SQLite", flush=True)
         with tempfile.TemporaryDirectory() as folder, Cluster(folder, Sqlite(f"{folder}/symphony.db")) as cluster:
             check(old, new, cluster)

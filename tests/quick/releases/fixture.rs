@@ -46,7 +46,7 @@ impl Fixture {
     /// Returns the folder `name` of each release in tests/releases/list, from the first release that has it.
     pub(super) fn all(name: &str) -> Vec<Self> {
         let list = fs::read_to_string(Path::new(RELEASES).join("list")).unwrap();
-        let releases = list.lines().filter_map(|line| line.split(' ').next());
+        let releases = list.lines();
         let since_first =
             releases.map(|release| (release, Self::unpack(release, name))).skip_while(|(_, it)| it.is_none());
         let all: Vec<_> =
