@@ -333,7 +333,9 @@ mod tests {
 
     #[tokio::test]
     async fn a_url_of_another_kind_is_refused_without_repeating_it() {
-        let Err(error) = open("http://user:secret@host/", "items").await else { panic!("opened") };
+        let Err(error) = open("http://user:secret@host/", "items", None, &Tls::new(None).unwrap()).await else {
+            panic!("opened")
+        };
         assert!(matches!(error, BrokerError::Configuration(_)));
         assert!(!error.to_string().contains("secret"));
     }
@@ -341,7 +343,13 @@ mod tests {
     #[tokio::test]
     async fn a_queue_name_amqp_cannot_carry_is_refused() {
         for queue in ["", "amq.items", &"q".repeat(251)] {
-            assert!(matches!(open("amqp://localhost", queue).await, Err(BrokerError::Configuration(_))), "{queue:?}");
+            assert!(
+                matches!(
+                    open("amqp://localhost", queue, None, &Tls::new(None).unwrap()).await,
+                    Err(BrokerError::Configuration(_))
+                ),
+                "{queue:?}"
+            );
         }
     }
 

@@ -28,7 +28,7 @@ pub use edit::{RotationStep, generate, rotate};
 /// Prefix that separates the fingerprint from other hashes of a key.
 const FINGERPRINT_LABEL: &[u8] = b"symphony key fingerprint";
 
-/// The format of key files. It is not written, because release 0.1 refuses unknown lines.
+/// The format of key files. A file without a line `format NUMBER` has this one.
 const FORMAT: u64 = 1;
 
 /// Largest key file, in bytes.

@@ -1,18 +1,34 @@
-//! The protocols between Symphony and the outside world, one module each. None of them knows an item or an alert.
+//! Symphony's adapters to the outside world, one module for each protocol.
 //!
-//! A protocol knows no other one; the roles in `node-linux` connect them. Each is a feature of this crate.
+//! # An election in your program
+//!
+//! Each protocol is a feature, and all are on by default. A program that only needs a leader switches the others off. `URL`
+//! is the address of the repository:
+//!
+//! ```toml
+//! symphony-adapters = { git = "URL", default-features = false, features = ["udp"] }
+//! ```
+//!
+//! Then exactly one of three processes of this program works, and the work moves if it fails:
+//!
+#![cfg_attr(all(doc, feature = "udp"), doc = concat!("```no_run\n", include_str!("../examples/leader.rs"), "```"))]
+//!
+//! Five modules are for your programs: `driver`, `keys`, `lease`, `store` and `udp`. What `docs/library.md` in the repository
+//! shows of them keeps working. The other modules serve the program `symphony`, and may change in any release.
+//!
+//! # Modules
+//!
+//! A protocol knows no other one, and no item or alert. The roles in `node-linux` connect them.
 //!
 //! | modules | contents |
 //! |---|---|
-//! | `driver`, `udp`, `dual_stack`, `state_file`, `key_file`, `lease` | run a node of the election: thread, socket, files, lease |
+//! | `driver`, `udp`, `dual_stack`, `store`, `keys`, `lease` | run a node of the election: thread, socket, files, lease |
 //! | `interface`, `address_lifetime` | addresses with a lifetime, through Linux's netlink; their announcement by ARP and neighbour discovery |
 //! | `sql` | connections to PostgreSQL and SQLite: libpq's URLs, the search for the primary, TLS, poolers |
 //! | `broker` | the queue: RabbitMQ, or a table in SQLite |
 //! | `http` | server, requests, token, health, metrics, proxy |
 //! | `ftp`, `ftp_server`, `oauth`, `smtp`, `tls` | one protocol each |
 //! | `finding`, and `check` in each protocol | the trial of a server for `config check --connect` |
-//!
-//! This crate promises nothing to other programs. They use `symphony-adapters`.
 
 #[cfg(feature = "netlink")]
 pub mod address_lifetime;

@@ -12,8 +12,8 @@ type Metrics = BTreeSet<(String, String)>;
 #[test]
 fn every_metric_in_the_source_has_a_help_line() {
     let source = source();
-    let mut described = in_macros(source, " describe_");
-    described.extend(after(source, "# TYPE ").filter(|(name, _)| source.contains(&format!("# HELP {name} "))));
+    let mut described = in_macros(&source, " describe_");
+    described.extend(after(&source, "# TYPE ").filter(|(name, _)| source.contains(&format!("# HELP {name} "))));
     assert_same(&recorded(&source), &described);
 }
 

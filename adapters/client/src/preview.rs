@@ -15,7 +15,7 @@ impl WebClient {
     /// Reads the first pages of a site with these settings: `POST /v1/previews/site`.
     ///
     /// # Errors
-    /// Any [`ClientError`]. A scraper of release 0.2.1 refuses the request with 404.
+    /// Any [`ClientError`].
     pub async fn preview_site(&self, base_url: &str, settings: &impl Serialize) -> Result<SitePreview, ClientError> {
         let post = self.authorized(self.client.post(join(base_url, SITE_PREVIEW_PATH))).timeout(PREVIEW_TIMEOUT);
         read_up_to(check(send(post.json(settings)).await?).await?, PREVIEW_SIZE_MAX).await

@@ -15,7 +15,7 @@ impl WebClient {
     /// be of a later release.
     ///
     /// # Errors
-    /// Any [`ClientError`]. A node of release 0.2 refuses the request with 404 or 405.
+    /// Any [`ClientError`].
     pub async fn work(&self, base_url: &str, term: u64, request: Bytes) -> Result<Bytes, ClientError> {
         let post = self.authorized(self.client.post(join(base_url, "/v1/work"))).timeout(ITEMS_TIMEOUT);
         let post = post.header(TERM_HEADER, term).header(CONTENT_TYPE, "application/json").body(request);

@@ -1,7 +1,6 @@
 //! The bytes of one slot of a state file: magic, sequence number, length, state, checksum, promise. The rest is zero.
 //!
-//! Releases 0.1 and 0.2 read a slot only up to the checksum, and know no state with a promise. So the promise follows
-//! with a checksum of its own, and a node can go back to those releases. They write zeros there.
+//! The promise has a checksum of its own. Slots of releases 0.1 and 0.2 have zeros in its place.
 //!
 //! The *promise* is a duration: how long the node, after a restart, keeps the promises of its earlier incarnations. See
 //! `PersistentState::promise`.

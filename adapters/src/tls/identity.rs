@@ -28,8 +28,7 @@ pub struct Identity {
     http: Arc<ServerConfig>,
     /// The certificate of this process, followed by those of intermediate authorities.
     pub(super) chain: Arc<[CertificateDer<'static>]>,
-    pub(crate) certificate_file: Arc<Path>,
-    pub(crate) key_file: Arc<Path>,
+    pub(super) certificate_file: Arc<Path>,
 }
 
 impl Identity {
@@ -46,12 +45,7 @@ impl Identity {
             TlsError::Identity { certificate: certificate.to_owned(), key: key.to_owned(), reason }
         })?;
         config.alpn_protocols = vec![b"http/1.1".to_vec()];
-        Ok(Self {
-            http: Arc::new(config),
-            chain: chain.into(),
-            certificate_file: certificate.into(),
-            key_file: key.into(),
-        })
+        Ok(Self { http: Arc::new(config), chain: chain.into(), certificate_file: certificate.into() })
     }
 
     /// Returns whether the certificate is valid for a DNS name.

@@ -13,7 +13,7 @@ use symphony_adapters::{
 };
 use symphony_raft::{ClusterId, Command, CommandError, Config, Key, KeyRing, Member, NodeId, Retirement, Term, Timing};
 use symphony_test_support::{PATIENCE, in_time, until};
-use tokio::net::UdpSocket;
+use tokio::{net::UdpSocket, sync::watch};
 
 /// Timeouts long enough for a leader to survive when the machine stalls for half a second.
 const TIMING: Timing = Timing {

@@ -11,6 +11,7 @@ use symphony_adapters::{
 use symphony_raft::{ClusterId, Command, Config, Duration, Member, NodeId, Term, Timing};
 use symphony_test_support::{in_time, until};
 use tokio::{
+    sync::watch,
     sync::{mpsc, oneshot},
     task::JoinHandle,
 };

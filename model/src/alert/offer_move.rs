@@ -12,12 +12,15 @@ use crate::{
 /// An offer before and after a change. The offer is an item, or the variant that counts for a tracked product.
 #[derive(Debug)]
 pub struct OfferMove {
+    /// Whether the offer is new, changed, gone or back.
     pub kind: ChangeKind,
     /// Whether the offer is back only because a user tracks it again.
     pub is_resumed: bool,
+    /// The price after the change, and those before it.
     pub prices: PriceMove,
     /// The last known stock before the change.
     pub old_stock: Option<Stock>,
+    /// The stock after the change.
     pub stock: Option<Stock>,
 }
 

@@ -196,6 +196,7 @@ impl SiteTable {
         fields.filter(|(_, field)| field.get("type").is_some_and(|it| it == "money")).map(|(name, _)| &**name).collect()
     }
 
+    /// Returns the settings of the field `price`.
     pub fn price_field(&self) -> Option<&Value> {
         self.fields.as_ref()?.get("price")
     }

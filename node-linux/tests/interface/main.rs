@@ -1,4 +1,4 @@
-//! The command line, signals, log and released names of the package `symphony`.
+//! The command line, signals and log of the package `symphony`.
 
 mod cli;
 mod logging;

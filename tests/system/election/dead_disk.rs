@@ -14,7 +14,7 @@ use symphony_tests::{
     database::run,
     servers::disk::{self, Disk},
 };
-use tokio::time::timeout;
+use tokio::{sync::watch, time::timeout};
 
 const IDS: [u16; 3] = [1, 2, 3];
 

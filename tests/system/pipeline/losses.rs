@@ -6,7 +6,7 @@ use serde_json::Value;
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
 use symphony_adapters::{finding::Finding, tls::Tls};
 use symphony_config as config;
-use symphony_store::{Store, check::check};
+use symphony_store::{Store, check};
 use symphony_test_support::until;
 use symphony_tests::{
     proxy::Proxy,

@@ -148,7 +148,7 @@ async fn faults(broker: &str, database: &str) {
         world.compare().await;
     }
 
-    // A manager of an earlier release competes for the messages, so all others stand by.
+    // Another consumer competes for the messages, so all others stand by.
     let competitor = ready(broker, QUEUE).await;
     let mut consumer = competitor.consume(50).await.unwrap();
     until("no consuming manager", async || world.consumers(&managers).await.is_empty().then_some(())).await;

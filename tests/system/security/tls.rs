@@ -19,7 +19,6 @@ use symphony_store::Store;
 use symphony_test_support::{free_port, until};
 use symphony_tests::{
     cluster::{Cluster, programs, until_ready},
-    database::Database,
     runtime::block_on,
     servers::{
         certificates::{Certificate, Certificates},

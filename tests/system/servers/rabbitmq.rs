@@ -243,8 +243,8 @@ async fn binding_returns(url: String) {
     // Every virtual host has this exchange.
     let exchange = "amq.fanout";
     let (connection, channel) = channel(&url).await;
-    let tls = symphony_adapters::tls::Tls::new(None).unwrap();
-    let broker = symphony_adapters::broker::open(&url, queue, Some(exchange), &tls).await.unwrap();
+    let tls = Tls::new(None).unwrap();
+    let broker = broker::open(&url, queue, Some(exchange), &tls).await.unwrap();
     let is_routed = async || {
         // This declares a missing queue.
         broker.depth().await.ok()?;
@@ -262,8 +262,8 @@ async fn binding_returns(url: String) {
 async fn missing_exchange(url: String) {
     let exchange = "created-late";
     let (_connection, channel) = channel(&url).await;
-    let tls = symphony_adapters::tls::Tls::new(None).unwrap();
-    let broker = symphony_adapters::broker::open(&url, "unbound", Some(exchange), &tls).await.unwrap();
+    let tls = Tls::new(None).unwrap();
+    let broker = broker::open(&url, "unbound", Some(exchange), &tls).await.unwrap();
     until("a healthy broker", async || broker.health().ok()).await;
 
     let found = watch::Sender::default();

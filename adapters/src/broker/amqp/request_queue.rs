@@ -42,7 +42,7 @@ impl RequestQueue<'_> {
     pub(super) async fn subscribe(self, connection: &OpenConnection) -> lapin::Result<Subscription> {
         match self.consume(connection).await {
             Ok(subscription) if self.kind == QueueKind::Quorum && self.is_own_classic(connection).await? => {
-                // The new queue keeps the name, so scrapers and managers of earlier releases use it too. The requests
+                // The new queue keeps the name, so the scrapers need not learn of the change. The requests
                 // in the old queue are lost, and their scrapers repeat them.
                 let name = self.topology.requests();
                 tracing::info!(queue = %name, "replacing the classic queue of requests by a quorum queue");

@@ -84,6 +84,7 @@ impl Identity {
         Self { price: prices.next(), other_prices: prices.collect(), ..identity }
     }
 
+    /// Returns the identity of a product of which only a title and a page are known.
     pub fn from_title(title: &str, url: &str) -> Self {
         Self { titles: [title.to_owned()].into(), pages: [url.to_owned()].into(), ..Self::default() }
     }
@@ -138,6 +139,7 @@ impl Identity {
         later.crossed_out.as_ref().is_some_and(|crossed_out| known.any(|price| price.is_same(crossed_out)))
     }
 
+    /// Returns whether both have had the same title.
     pub fn shares_title(&self, other: &Self) -> bool {
         !self.titles.is_disjoint(&other.titles)
     }

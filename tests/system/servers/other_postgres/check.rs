@@ -3,7 +3,7 @@
 use std::fs;
 
 use symphony_adapters::{finding::Finding, tls::Tls};
-use symphony_store::check::check;
+use symphony_store::check;
 use symphony_tests::{
     database::Database,
     servers::postgres::{PASSWORD, Postgres},

@@ -29,7 +29,7 @@ use crate::{
     task,
 };
 
-/// Time between checks whether the queue has got another consumer, such as a manager of an earlier release.
+/// Time between checks whether the queue has got another consumer, such as another program.
 const WATCH_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Checks in a row after which a subscription counts as lost, if the queue shows no consumer and delivers nothing. A queue

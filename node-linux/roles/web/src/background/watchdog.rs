@@ -76,7 +76,10 @@ mod tests {
     };
     use symphony_raft::{ClusterId, Command, Config, Key, KeyRing, Member, NodeId, Timing as ElectionTiming};
     use symphony_test_support::until;
-    use tokio::net::{TcpListener, TcpStream};
+    use tokio::{
+        net::{TcpListener, TcpStream},
+        sync::watch,
+    };
     use tokio_util::sync::CancellationToken;
 
     use super::*;
