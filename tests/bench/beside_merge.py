@@ -26,7 +26,7 @@ from table import Row, figure, markdown
 from waiting import wait_for
 
 SETTINGS = """
-log = { format = "json", filter = "warn,symphony_web::leader::price_lists=info" }
+log = { format = "json", filter = "warn,symphony_web::prices::leader::price_lists=info" }
 shop.products = 1
 scraper.every = "1d"
 # The leader must stay while both processors are busy.

@@ -1,6 +1,5 @@
 //! The configuration of earlier releases: keys and values that they accepted, and data that they kept.
 
-pub(crate) mod log_filter;
 mod retention;
 
 use crate::{

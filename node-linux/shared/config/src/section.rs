@@ -35,7 +35,7 @@ pub use self::{
     scraper::Scraper,
     site::{Field, FieldKind, Site},
 };
-use crate::{AlertSettings, PathPattern, Secret, compat::log_filter};
+use crate::{AlertSettings, PathPattern, Secret};
 
 /// The configuration. All sections and keys are optional.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -436,10 +436,7 @@ pub struct Log {
 impl Log {
     /// Parses the filter. The error is the reason in words.
     pub fn parse_filter(&self) -> Result<EnvFilter, String> {
-        let given: Vec<_> =
-            self.filter.split(',').map(str::trim).filter(|part| !log_filter::selects_nothing(part)).collect();
-        let mut directives = log_filter::for_moved_modules(&given);
-        directives.extend(given.into_iter().map(str::to_owned));
+        let directives: Vec<_> = self.filter.split(',').map(str::trim).collect();
         let builder = EnvFilter::builder().with_default_directive(LevelFilter::ERROR.into());
         builder.parse(directives.join(",")).map_err(|error| error.to_string())
     }

@@ -5,7 +5,7 @@ use tracing_subscriber::filter::LevelFilter;
 use super::{Check, Path};
 use crate::section::Log;
 
-/// What follows `symphony` in the names of the own crates, of all releases.
+/// What follows `symphony` in the names of the own crates.
 const OWN_CRATES: &[&str] = &[
     "",
     "_",
@@ -13,17 +13,13 @@ const OWN_CRATES: &[&str] = &[
     "_client",
     "_cluster",
     "_config",
-    "_core",
     "_extract",
     "_faults",
     "_feed",
     "_manager",
     "_model",
     "_notify",
-    "_pipeline",
     "_prices",
-    "_program",
-    "_protocols",
     "_raft",
     "_routes",
     "_scraper",
