@@ -5,7 +5,7 @@ use std::{ffi::OsString, io, path::PathBuf, sync::Arc};
 use toml::de::DeTable;
 
 use crate::{
-    Config, ConfigError, Role, Site, compat, definition, deserialize, environment,
+    Config, ConfigError, Role, Site, definition, deserialize, environment,
     error::Problem,
     known_keys,
     origin::{Origin, Place, Source},
@@ -61,13 +61,11 @@ impl Sources {
     /// All problems, with the source of each.
     pub fn load(&self) -> Result<Loaded, ConfigError> {
         let mut problems = Vec::new();
-        let mut warnings = Vec::new();
         let mut tree = Table::new();
         let file = self.file()?.map(|source| parse(&source)).transpose()?.unwrap_or_default();
         let environment = environment::layer(&self.variables, &mut problems);
         let flags = flags(&self.settings, &mut problems);
         for mut layer in [file, environment, flags] {
-            warnings.extend(compat::remove_ignored_keys(&mut layer));
             secret_file::resolve(&mut layer, &mut problems);
             check_each(&layer, &mut problems);
             tree::merge(&mut tree, layer);
@@ -75,9 +73,8 @@ impl Sources {
         ConfigError::check(problems)?;
         let mut config = convert(tree.clone())?;
         config.retention.set_keys = tree::keys(&tree, "retention").cloned().collect();
-        warnings.extend(compat::widen_election_timeouts(&mut config.node, &tree));
         ConfigError::check(validate::problems(&config, &tree, self.role))?;
-        warnings.extend(config.scraper.sites.iter_mut().filter_map(Site::take_account));
+        let mut warnings: Vec<_> = config.scraper.sites.iter_mut().filter_map(Site::take_account).collect();
         warnings.extend(definition::placeholders(&config));
         if config.mail.oauth.is_some() && config.mail.url.is_none() {
             warnings.push("[mail.oauth] has no effect in this process, because mail.url is not set".to_owned());

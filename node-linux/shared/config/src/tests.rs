@@ -101,6 +101,15 @@ fn a_neighbour_is_another_machine_on_the_network_of_a_floating_address() {
 }
 
 #[test]
+fn election_timeouts_that_are_less_than_a_heartbeat_apart_are_refused() {
+    let load = |max: &str| {
+        load_text(&format!("[node]\nheartbeat = '100ms'\nelection_timeout_min = '1s'\nelection_timeout_max = '{max}'"))
+    };
+    assert!(load("1099ms").unwrap_err().contains("node.election_timeout_max"));
+    load("1100ms").unwrap();
+}
+
+#[test]
 fn a_lease_that_is_too_short_for_an_address_is_refused_with_values_that_work() {
     let load = |min: &str, max: &str| {
         let times = format!("heartbeat = '100ms'\nelection_timeout_min = {min}\nelection_timeout_max = {max}");
