@@ -6,7 +6,6 @@
 //! 3. `price_choice`, `key`, `stock_choice`, `currency_choice`, `dates` and `export_time` choose among the candidates for
 //!    each role.
 
-mod compat;
 mod currency_choice;
 pub(crate) mod dates;
 mod export_time;
@@ -16,6 +15,7 @@ pub(crate) mod key;
 pub(crate) mod layout;
 pub(crate) mod lines;
 pub(crate) mod price_choice;
+mod released_headings;
 pub(crate) mod roles;
 mod sample;
 pub(crate) mod sheets;

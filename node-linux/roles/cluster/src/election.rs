@@ -1,11 +1,11 @@
 //! Starts the election from the configuration.
 
 pub mod api;
-mod compat;
 pub mod directory;
 mod discovery;
 mod join;
 pub mod leader_search;
+mod memberless_state;
 pub mod members;
 pub mod prepare;
 pub mod probes;

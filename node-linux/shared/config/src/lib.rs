@@ -19,13 +19,13 @@
 //! - `definition`: sites, feeds and rules as JSON, for the database and the API. `mistake`: why a request is refused.
 //! - `public_hosts`: which hosts are private. `feed_download`: the request for the list of a feed with a `url`.
 //! - `error`, `origin`, `known_keys`, `secrecy`: messages that name the line of a mistake, and the key that was meant.
-//! - `compat`: keys, limits and names in `log.filter` of earlier releases. A module that moves needs a row there.
+//! - `data_before_retention`: exempts data from the default limits if they were stored before anything was deleted.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
 mod account;
 mod alerts;
-mod compat;
+mod data_before_retention;
 pub mod definition;
 mod deserialize;
 pub mod duration;

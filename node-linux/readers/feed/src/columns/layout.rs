@@ -19,7 +19,7 @@ use symphony_prices::lists::{FeedMemory, ListColumn, ListReading};
 use self::number_columns::NumberSurvey;
 pub(crate) use self::number_columns::SeparatorEvidence;
 use super::{
-    compat, currency_choice,
+    currency_choice, released_headings,
     dates::DateColumns,
     export_time::ExportTimes,
     headings::Headings,
@@ -330,13 +330,13 @@ impl Layout {
     /// Removes the columns that have a role from `used`. The rest become text fields.
     fn remove_columns_with_roles(&self, used: &mut BTreeMap<usize, &str>, settings: &FeedSettings) {
         let headings = &self.headings;
-        let released = compat::released_columns(&headings.row, settings);
+        let released = released_headings::released_columns(&headings.row, settings);
         for (role, column) in &self.roles {
             // A column that an earlier release has stored as a text keeps that field.
             let was_text = match role {
                 _ if settings.columns.contains_key(role) => false,
                 ColumnRole::Price => {
-                    released.is_some() && compat::released_price(&headings.row).is_some_and(|it| it != *column)
+                    released.is_some() && released_headings::released_price(&headings.row).is_some_and(|it| it != *column)
                 }
                 _ if role_of(headings.text(*column)).is_none() => true,
                 _ => released.as_ref().is_some_and(|columns| !columns.contains(column)),

@@ -11,7 +11,9 @@ use symphony_config as config;
 use symphony_raft::{DocumentVersion, Member, NodeId, PROMISE_ASSUMED};
 use tokio::net::UdpSocket;
 
-use super::{ElectionError, NodeConfig, cluster_id, compat, directory::Directory, first_members, origin_of, timing};
+use super::{
+    ElectionError, NodeConfig, cluster_id, directory::Directory, first_members, memberless_state, origin_of, timing,
+};
 use crate::{keys::LiveKeys, processes};
 
 /// What a node needs for its start. It holds the socket and the lock of the state file.
@@ -64,7 +66,7 @@ pub async fn prepare(node: &config::Node) -> Result<Prepared, ElectionError> {
             }
             Some(NodeConfig::join(cluster, NodeId(id), &[], timing, keys.ring(), seed)?)
         }
-        Some((_, state)) => compat::migrated_config(node, state, keys.ring(), seed)?,
+        Some((_, state)) => memberless_state::migrated_config(node, state, keys.ring(), seed)?,
         None => None,
     };
     let mut founding = None;

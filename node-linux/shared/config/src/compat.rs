@@ -1,3 +1,0 @@
-//! The data that earlier releases kept.
-
-mod retention;
