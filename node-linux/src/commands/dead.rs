@@ -6,7 +6,6 @@ use clap::{Args, Subcommand};
 use serde::{Serialize, de::DeserializeOwned};
 use symphony_client::WebClient;
 use symphony_config::Sources;
-use symphony_manager::compat::dead_api::{Files, Letters, Mails, Replayed, Retried};
 use symphony_model::{
     api::{Changed, DeadKind, DeadLetterInfo, DeadList},
     records::{DeadFile, DeadMail},
@@ -29,9 +28,6 @@ pub(crate) enum DlqCommand {
     },
     /// Publish a dead letter, or all, to the queue again
     Retry(ActionOptions),
-    /// The former name of retry
-    // Not an alias: its JSON has the released field `replayed`, where that of every `retry` has `retried`.
-    Replay(ActionOptions),
     /// Delete a dead letter, or all
     Discard(ActionOptions),
 }
@@ -81,18 +77,17 @@ impl DlqCommand {
         match self {
             Self::Ls(list) => &list.manager,
             Self::Show { manager, .. } => manager,
-            Self::Retry(action) | Self::Replay(action) | Self::Discard(action) => &action.manager,
+            Self::Retry(action) | Self::Discard(action) => &action.manager,
         }
     }
 
     pub(crate) fn run(&self, sources: &Sources) -> ExitCode {
         match self {
-            Self::Ls(list) => list.run::<_, Letters>(sources, DeadKind::Letters, "dead letters", letter_line),
+            Self::Ls(list) => list.run(sources, DeadKind::Letters, "dead letters", letter_line),
             Self::Show { manager, id } => {
                 manager::run(manager, sources, async |client, url| client.dead_letter(url, id).await, letter)
             }
-            Self::Retry(action) => action.retry::<Retried>(sources, DeadKind::Letters, "back in the queue"),
-            Self::Replay(action) => action.retry::<Replayed>(sources, DeadKind::Letters, "back in the queue"),
+            Self::Retry(action) => action.retry(sources, DeadKind::Letters, "back in the queue"),
             Self::Discard(action) => action.discard(sources, DeadKind::Letters),
         }
     }
@@ -108,8 +103,8 @@ impl MailCommand {
 
     pub(crate) fn run(&self, sources: &Sources) -> ExitCode {
         match self {
-            Self::Ls(list) => list.run::<_, Mails>(sources, DeadKind::Mails, "dead mails", mail_line),
-            Self::Retry(action) => action.retry::<Retried>(sources, DeadKind::Mails, "back in the outbox"),
+            Self::Ls(list) => list.run(sources, DeadKind::Mails, "dead mails", mail_line),
+            Self::Retry(action) => action.retry(sources, DeadKind::Mails, "back in the outbox"),
             Self::Discard(action) => action.discard(sources, DeadKind::Mails),
         }
     }
@@ -125,35 +120,29 @@ impl FilesCommand {
 
     pub(crate) fn run(&self, sources: &Sources) -> ExitCode {
         match self {
-            Self::Ls(list) => list.run::<_, Files>(sources, DeadKind::Files, "dead files", file_line),
-            Self::Retry(action) => action.retry::<Retried>(sources, DeadKind::Files, "to be fetched again"),
+            Self::Ls(list) => list.run(sources, DeadKind::Files, "dead files", file_line),
+            Self::Retry(action) => action.retry(sources, DeadKind::Files, "to be fetched again"),
         }
     }
 }
 
 impl ListOptions {
-    /// Lists entries. `Json` is what `--json` prints.
-    fn run<T, Json>(&self, sources: &Sources, kind: DeadKind, name: &str, line: fn(&T) -> String) -> ExitCode
-    where
-        T: DeserializeOwned,
-        Json: Serialize + From<DeadList<T>> + AsRef<DeadList<T>>,
-    {
-        let request =
-            async |client: &WebClient, url: &str| client.list_dead(url, kind, self.limit).await.map(Json::from);
-        manager::run(&self.manager, sources, request, |list| text(list.as_ref(), name, line))
+    fn run<T: Serialize + DeserializeOwned>(
+        &self,
+        sources: &Sources,
+        kind: DeadKind,
+        name: &str,
+        line: fn(&T) -> String,
+    ) -> ExitCode {
+        let request = async |client: &WebClient, url: &str| client.list_dead(url, kind, self.limit).await;
+        manager::run(&self.manager, sources, request, |list| text(list, name, line))
     }
 }
 
 impl ActionOptions {
-    /// Retries entries. `Json` is what `--json` prints.
-    fn retry<Json>(&self, sources: &Sources, kind: DeadKind, done: &str) -> ExitCode
-    where
-        Json: Serialize + From<Changed> + AsRef<Changed>,
-    {
-        let request = async |client: &WebClient, url: &str| {
-            client.retry_dead(url, kind, self.id.as_deref()).await.map(Json::from)
-        };
-        manager::run(&self.manager, sources, request, |response| format!("{} {done}\n", response.as_ref().changed))
+    fn retry(&self, sources: &Sources, kind: DeadKind, done: &str) -> ExitCode {
+        let request = async |client: &WebClient, url: &str| client.retry_dead(url, kind, self.id.as_deref()).await;
+        manager::run(&self.manager, sources, request, |Changed { changed }| format!("{changed} {done}\n"))
     }
 
     fn discard(&self, sources: &Sources, kind: DeadKind) -> ExitCode {

@@ -138,7 +138,7 @@ async fn bad_messages_among_items(url: &str) {
         if letters.entries.iter().all(is_new) {
             return Some(());
         }
-        let all: Changed = serde_json::from_str(&dlq(&cluster, &["replay", "--all", "--json"])?).unwrap();
+        let all: Changed = serde_json::from_str(&dlq(&cluster, &["retry", "--all", "--json"])?).unwrap();
         assert!(all.changed <= bad.len() as u64, "{all:?}");
         None
     })

@@ -6,7 +6,7 @@
 //! - `ftp_poll`: fetches files from the FTP server. `links`: fetches price lists from URLs.
 //! - `destinations`: where notices go. `mails`, `mail_server`, `webhooks`: send the rows of the outbox.
 //! - `relay`: passes the scrapers' requests for work on to the leader.
-//! - `api`: the HTTP routes. `compat` has their responses for earlier releases.
+//! - `api`: the HTTP routes.
 //! - `known_leader`, `leader_search`, `write_check`: which node leads, and whether it can store anything.
 //! - `faults`: finds the lasting faults of the cluster, and reports them. `check_in`, `monitor`: signs of life, for the
 //!   leader and for a monitor elsewhere.
@@ -19,7 +19,6 @@ mod api;
 mod audit;
 mod backlog;
 mod check_in;
-pub mod compat;
 mod consumer;
 mod dead_letters;
 mod destinations;

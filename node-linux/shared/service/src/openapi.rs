@@ -124,12 +124,6 @@ impl Operation {
         self.fails(401, "The token is missing or wrong.")
     }
 
-    /// Marks the operation as deprecated.
-    pub fn deprecated(mut self) -> Self {
-        set(&mut self.object, &["deprecated"], true.into());
-        self
-    }
-
     /// Adds a parameter of the path.
     pub fn segment<T: JsonSchema>(self, name: &str, description: &str) -> Self {
         self.parameter::<T>("path", name, description).fails(404, "It does not exist.")

@@ -13,7 +13,7 @@ use serde::Deserialize;
 use symphony_adapters::http::Problem;
 use symphony_model::{
     api::{Changed, DeadLetterInfo, DeadList},
-    records::Token,
+    records::{DeadFile, DeadMail, Token},
 };
 use symphony_service::{
     Routes,
@@ -22,11 +22,7 @@ use symphony_service::{
 use symphony_store::Store;
 
 use super::{leader::no_leader, unavailable::unavailable};
-use crate::{
-    compat::dead_api::{Files, Letters, Mails, REPLAY_PATH, Replayed, Retried},
-    dead_letters::LetterStore,
-    known_leader::KnownLeader,
-};
+use crate::{dead_letters::LetterStore, known_leader::KnownLeader};
 
 /// The places where dead letters, mails and files are kept.
 #[derive(Clone)]
@@ -47,9 +43,9 @@ pub(crate) fn routes() -> Routes<DeadEntries> {
     let list = |operation: Operation| operation.needs_token().query::<Limit>();
 
     Routes::new()
-        .route(list(Operation::get::<Letters>("/v1/dead-letters", "List messages that were given up")), list_letters)
-        .route(list(Operation::get::<Mails>("/v1/dead-mails", "List mails that were given up")), list_mails)
-        .route(list(Operation::get::<Files>("/v1/dead-files", "List files that were given up")), list_files)
+        .route(list(Operation::get::<DeadList<DeadLetterInfo>>("/v1/dead-letters", "List messages that were given up")), list_letters)
+        .route(list(Operation::get::<DeadList<DeadMail>>("/v1/dead-mails", "List mails that were given up")), list_mails)
+        .route(list(Operation::get::<DeadList<DeadFile>>("/v1/dead-files", "List files that were given up")), list_files)
         .route(
             Operation::get::<DeadLetterInfo>("/v1/dead-letter", "Get a dead letter with its body")
                 .needs_token()
@@ -57,21 +53,17 @@ pub(crate) fn routes() -> Routes<DeadEntries> {
                 .fails(404, "There is no such entry."),
             show_letter,
         )
-        .route(action::<Replayed>("/v1/dead-letters/retry", "Publish dead letters again"), retry_letters)
-        .route(
-            action::<Replayed>(REPLAY_PATH, "Deprecated: the same as /v1/dead-letters/retry").deprecated(),
-            retry_letters,
-        )
-        .route(action::<Changed>("/v1/dead-letters/discard", "Delete dead letters"), discard_letters)
-        .route(action::<Retried>("/v1/dead-mails/retry", "Send dead mails again"), retry_mails)
-        .route(action::<Changed>("/v1/dead-mails/discard", "Delete dead mails"), discard_mails)
-        .route(action::<Retried>("/v1/dead-files/retry", "Fetch dead files again"), retry_files)
+        .route(action("/v1/dead-letters/retry", "Publish dead letters again"), retry_letters)
+        .route(action("/v1/dead-letters/discard", "Delete dead letters"), discard_letters)
+        .route(action("/v1/dead-mails/retry", "Send dead mails again"), retry_mails)
+        .route(action("/v1/dead-mails/discard", "Delete dead mails"), discard_mails)
+        .route(action("/v1/dead-files/retry", "Fetch dead files again"), retry_files)
 }
 
 type JsonResult<T> = Result<Json<T>, Problem>;
 
-async fn list_letters(State(dead): State<DeadEntries>, Query(limit): Query<Limit>) -> JsonResult<Letters> {
-    Ok(Json(dead.letters.list(limit.get()?).await.map_err(unavailable)?.into()))
+async fn list_letters(State(dead): State<DeadEntries>, Query(limit): Query<Limit>) -> JsonResult<DeadList<DeadLetterInfo>> {
+    Ok(Json(dead.letters.list(limit.get()?).await.map_err(unavailable)?))
 }
 
 #[derive(Deserialize, schemars::JsonSchema)]
@@ -91,7 +83,7 @@ async fn show_letter(
 async fn retry_letters(
     State(dead): State<DeadEntries>,
     Query(selection): Query<Selection<String>>,
-) -> JsonResult<Replayed> {
+) -> JsonResult<Changed> {
     let id = selection.id()?;
     let changed = dead.letters.replay(id.as_deref()).await.map_err(unavailable)?;
     confirm("retried", "dead letter", id.as_ref(), changed)
@@ -106,12 +98,12 @@ async fn discard_letters(
     confirm("discarded", "dead letter", id.as_ref(), changed)
 }
 
-async fn list_mails(State(dead): State<DeadEntries>, Query(limit): Query<Limit>) -> JsonResult<Mails> {
+async fn list_mails(State(dead): State<DeadEntries>, Query(limit): Query<Limit>) -> JsonResult<DeadList<DeadMail>> {
     let (entries, total) = dead.database.dead_mails(limit.get()?.into()).await.map_err(unavailable)?;
-    Ok(Json(DeadList { total, entries }.into()))
+    Ok(Json(DeadList { total, entries }))
 }
 
-async fn retry_mails(State(dead): State<DeadEntries>, Query(selection): Query<Selection<i64>>) -> JsonResult<Retried> {
+async fn retry_mails(State(dead): State<DeadEntries>, Query(selection): Query<Selection<i64>>) -> JsonResult<Changed> {
     let id = selection.id()?;
     let changed = dead.database.retry_mails(&dead.fence_token()?, id).await.map_err(unavailable)?;
     confirm("retried", "dead mail", id.as_ref(), changed)
@@ -126,26 +118,26 @@ async fn discard_mails(
     confirm("discarded", "dead mail", id.as_ref(), changed)
 }
 
-async fn list_files(State(dead): State<DeadEntries>, Query(limit): Query<Limit>) -> JsonResult<Files> {
+async fn list_files(State(dead): State<DeadEntries>, Query(limit): Query<Limit>) -> JsonResult<DeadList<DeadFile>> {
     let (entries, total) = dead.database.dead_files(limit.get()?.into()).await.map_err(unavailable)?;
-    Ok(Json(DeadList { total, entries }.into()))
+    Ok(Json(DeadList { total, entries }))
 }
 
 async fn retry_files(
     State(dead): State<DeadEntries>,
     Query(selection): Query<Selection<String>>,
-) -> JsonResult<Retried> {
+) -> JsonResult<Changed> {
     let path = selection.id()?;
     let changed = dead.database.retry_files(&dead.fence_token()?, path.as_deref()).await.map_err(unavailable)?;
     confirm("retried", "dead file", path.as_ref(), changed)
 }
 
 /// Logs an action, and returns the number of changed entries. If `id` selected one and there is none, returns 404.
-fn confirm<T: From<Changed>>(action: &str, kind: &str, id: Option<&impl Debug>, changed: u64) -> JsonResult<T> {
+fn confirm(action: &str, kind: &str, id: Option<&impl Debug>, changed: u64) -> JsonResult<Changed> {
     tracing::info!(kind, id = id.map(tracing::field::debug), changed, "{action} by an operator");
     match id {
         Some(id) if changed == 0 => Err(unknown(kind, id)),
-        _ => Ok(Json(Changed { changed }.into())),
+        _ => Ok(Json(Changed { changed })),
     }
 }
 
@@ -205,8 +197,8 @@ impl Limit {
 }
 
 /// Describes a route that acts on a [`Selection`].
-fn action<T: schemars::JsonSchema>(path: &str, summary: &str) -> Operation {
-    Operation::change::<T>(HttpMethod::Post, path, summary)
+fn action(path: &str, summary: &str) -> Operation {
+    Operation::change::<Changed>(HttpMethod::Post, path, summary)
         .parameter::<String>("query", "id", "Id of one message or mail, or path of one file.")
         .parameter::<bool>("query", "all", "Selects all entries. A request needs either `id` or `all=true`.")
         .fails(404, "There is no such entry.")

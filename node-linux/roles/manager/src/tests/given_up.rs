@@ -57,7 +57,7 @@ async fn dead_letters_are_replayed_by_name_or_all_in_so_many_words() {
     let list =
         browser().get(format!("{}/v1/dead-letters", running.url)).header(AUTHORIZATION, testing::bearer().header());
     let list: Value = list.send().await.unwrap().json().await.unwrap();
-    assert_eq!((&list["letters"], &list["letters"][0]["message_id"]), (&list["entries"], &"bad".into()));
+    assert_eq!(list["entries"][0]["message_id"], "bad");
     for query in ["?limit=0", "?limit=1001", "?limit=x"] {
         let get = browser().get(format!("{}/v1/dead-letters{query}", running.url));
         let answer = get.header(AUTHORIZATION, testing::bearer().header()).send().await.unwrap();
@@ -69,10 +69,8 @@ async fn dead_letters_are_replayed_by_name_or_all_in_so_many_words() {
     }
     let odd = testing::client().dead_letter(&running.url, "a b&c=\u{fc}").await.unwrap();
     assert_eq!(odd.body.as_deref(), Some("no item"));
-    for action in ["retry", "replay"] {
-        let bare = browser().post(format!("{}/v1/dead-letters/{action}?all=true", running.url)).send().await.unwrap();
-        assert_eq!(bare.status(), 401);
-    }
+    let bare = browser().post(format!("{}/v1/dead-letters/retry?all=true", running.url)).send().await.unwrap();
+    assert_eq!(bare.status(), 401);
     assert_eq!(running.broker.rejected().len(), 2);
     running.stop().await;
 }
