@@ -8,10 +8,7 @@ pub fn describe() {
     describe_gauge!("symphony_dead_letters", "Dead letters, in the queue and in the database.");
     describe_gauge!("symphony_manager_consuming", "1 if this manager consumes the queue, and 0 if it stands by.");
     describe_counter!("symphony_manager_messages_total", "Messages that the manager has finished with.");
-    describe_counter!(
-        "symphony_manager_run_messages_total",
-        "Messages about runs that the leader has stored, or that were dropped because it is too old for them."
-    );
+    describe_counter!("symphony_manager_run_messages_total", "Messages about runs that the leader has stored.");
     describe_counter!("symphony_manager_links_total", "Times that the manager has asked for the list behind a link.");
     describe_counter!(
         "symphony_manager_files_total",

@@ -12,7 +12,6 @@ use symphony_adapters::{
     http::ClientError,
 };
 use symphony_client::WebClient;
-use symphony_model::records::Leader;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
@@ -42,21 +41,11 @@ impl Relay {
             Ok(response) => return Ok(response),
             Err(error) => error,
         };
-        match &error {
-            // A leader of an earlier release lacks the route. So does a web node that is starting, but that one does not
-            // lead.
-            ClientError::Refused { status: 404 | 405, .. } if self.still_leads(&leader).await => {
-                return Err(AskError::Nobody("the leader is of an earlier release".to_owned()));
-            }
-            ClientError::NotLeader { leader: other, .. } => self.known_leader.follow_node(other.clone()),
-            _ => {}
+        if let ClientError::NotLeader { leader: other, .. } = &error {
+            self.known_leader.follow_node(other.clone());
         }
         self.known_leader.request_search();
         Err(AskError::Unanswered(error.to_string()))
-    }
-
-    async fn still_leads(&self, leader: &Leader) -> bool {
-        matches!(self.client.leader(&leader.url).await, Ok(Some(it)) if it.term == leader.token.term)
     }
 }
 
@@ -80,12 +69,10 @@ mod tests {
     use crate::testing::{client, web::StandIn};
 
     #[tokio::test]
-    async fn a_missing_route_means_an_earlier_release_only_while_the_node_leads() {
+    async fn a_scraper_is_told_to_ask_again_if_the_node_answers_404() {
         let web = StandIn::start(1, []).await;
         let relay = Relay { client: client(), known_leader: KnownLeader::new() };
         relay.known_leader.offer(web.leader(1)).unwrap();
-        assert!(matches!(relay.forward(Bytes::new()).await, Err(AskError::Nobody(_))));
-        web.set(|script| script.term = 2);
         assert!(matches!(relay.forward(Bytes::new()).await, Err(AskError::Unanswered(_))));
     }
 }

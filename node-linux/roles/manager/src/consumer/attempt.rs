@@ -159,8 +159,6 @@ impl UploadAttempt<'_> {
                 let failure = Failure { message_id, error, blames_message: self.has_stored_items };
                 self.keep_or_give_up(Part::failed(Messages::Items(items)), failure).await
             }
-            // Only requests about runs get this response.
-            Response::Unsupported { .. } => Some(Part::failed(Messages::Items(items))),
             Response::Unanswered(outcome) => {
                 self.abort(outcome);
                 Some(Part::failed(Messages::Items(items)))
@@ -186,7 +184,7 @@ impl UploadAttempt<'_> {
         let response = self.uploader.post(&Request::Runs(batch), self.deadline, self.shutdown).await;
         match response {
             Response::Stored(_) => {}
-            Response::Unsupported { .. } | Response::Refused(_) | Response::Failed(_) => return false,
+            Response::Refused(_) | Response::Failed(_) => return false,
             Response::Unanswered(outcome) => {
                 self.abort(outcome);
                 return false;
@@ -205,13 +203,9 @@ impl UploadAttempt<'_> {
         let uploader = self.uploader;
         let response = uploader.post(&Request::Run(&run.content), self.deadline, self.shutdown).await;
 
-        let label = match response {
+        match response {
             // This does not set `has_stored_items`: a leader that stores a run may still fail to store items.
-            Response::Stored(_) => "stored",
-            Response::Unsupported { term } => {
-                uploader.warn_of_dropped_runs(term);
-                "dropped"
-            }
+            Response::Stored(_) => {}
             Response::Refused(reason) => {
                 self.reject(Part::failed(Messages::Run(run)), &reason).await;
                 return None;
@@ -226,9 +220,9 @@ impl UploadAttempt<'_> {
                 self.abort(outcome);
                 return Some(Part::failed(Messages::Run(run)));
             }
-        };
+        }
 
-        counter!("symphony_manager_run_messages_total", "outcome" => label).increment(1);
+        counter!("symphony_manager_run_messages_total", "outcome" => "stored").increment(1);
         acknowledge::ack_run(run.delivery).await;
         self.outcome = Uploaded::Done;
         None

@@ -2,10 +2,7 @@
 
 use std::{
     collections::{BTreeMap, HashMap},
-    sync::{
-        Mutex, MutexGuard, PoisonError,
-        atomic::{AtomicU64, Ordering},
-    },
+    sync::{Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
@@ -19,7 +16,7 @@ use symphony_adapters::{
 use symphony_client::WebClient;
 use symphony_faults::batches::{AfterFailure, BatchLimit};
 use symphony_model::{
-    api::receipt::{Receipt, Receipts, is_in_seconds},
+    api::receipt::{Receipt, is_in_seconds},
     change::reading::ItemReading,
     letter_code::LetterCode,
     records::{Leader, Outcome},
@@ -78,8 +75,6 @@ pub(crate) struct Uploader {
     suspects: Mutex<HashMap<String, u64>>,
     batch_limit: Mutex<BatchLimit>,
     pub(super) timeouts: Timeouts,
-    /// The latest term whose leader took no messages about runs.
-    unsupported_in_term: AtomicU64,
     /// Signals each stored batch with an item whose time seems to count seconds, and not milliseconds.
     pub(crate) seconds_seen: watch::Sender<()>,
 }
@@ -110,7 +105,7 @@ pub(super) struct TextBatch<'a> {
     readings: BTreeMap<&'a str, ItemReading>,
 }
 
-#[derive(Clone, Copy, Serialize)]
+#[derive(Serialize)]
 struct TextEntry<'a> {
     message_id: &'a str,
     item: &'a RawValue,
@@ -123,8 +118,6 @@ struct TextEntry<'a> {
 pub(super) enum Response {
     /// The leader has stored the content, now or before. There is a receipt for each item.
     Stored(Vec<Receipt>),
-    /// The leader of this term has no route for messages about runs.
-    Unsupported { term: u64 },
     /// The leader refuses the content.
     Refused(String),
     /// The request keeps failing. If it has a single message, the leader was found healthy.
@@ -154,7 +147,6 @@ impl Uploader {
             suspects,
             batch_limit: Mutex::default(),
             timeouts,
-            unsupported_in_term: AtomicU64::new(0),
             seconds_seen: watch::Sender::default(),
         }
     }
@@ -194,13 +186,6 @@ impl Uploader {
 
     pub(super) fn batch_limit(&self) -> MutexGuard<'_, BatchLimit> {
         self.batch_limit.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Warns, once in a term, that its leader takes no messages about runs.
-    pub(super) fn warn_of_dropped_runs(&self, term: u64) {
-        if self.unsupported_in_term.swap(term, Ordering::Relaxed) != term {
-            tracing::warn!(term, "the leader takes no messages about runs, so they are dropped: upgrade it");
-        }
     }
 
     /// Returns whether a failure of a message was counted.
@@ -266,10 +251,6 @@ impl Uploader {
                     self.leader_health.up();
                     return Response::Refused(format!("{status}: {}", problem.detail.unwrap_or(problem.title)));
                 }
-                // A leader of an earlier release lacks the routes for runs.
-                Err(ClientError::Refused { status: 404 | 405, .. }) if !matches!(request, Request::Items(_)) => {
-                    return Response::Unsupported { term: leader.token.term };
-                }
                 Err(ClientError::NotLeader { term, leader: other }) => {
                     tracing::info!(asked = leader.token.term, ?term, "the node does not lead any more");
                     self.leader_health.down("the node we know does not lead");
@@ -321,23 +302,9 @@ impl Uploader {
         let url = &leader.url;
         let term = leader.token.term;
         match request {
-            Request::Items(items) => matching_receipts(items, self.send_items(url, term, items).await?.results),
+            Request::Items(items) => matching_receipts(items, self.client.store_batch(url, term, items).await?.results),
             Request::Run(run) => self.client.store_run(url, term, run).await.map(|_| Vec::new()),
             Request::Runs(batch) => self.client.store_runs(url, term, batch).await.map(|_| Vec::new()),
-        }
-    }
-
-    /// Sends a batch. A leader of release 0.1 refuses unknown members, so it gets the items without their readings.
-    async fn send_items(&self, url: &str, term: u64, batch: &TextBatch<'_>) -> Result<Receipts, ClientError> {
-        match self.client.store_batch(url, term, batch).await {
-            // That release tells the reason only in words.
-            Err(ClientError::Refused { status: 422, problem })
-                if problem.detail.as_ref().is_some_and(|detail| detail.contains("unknown field `readings`")) =>
-            {
-                let plain = TextBatch { items: batch.items.clone(), readings: BTreeMap::new() };
-                self.client.store_batch(url, term, &plain).await
-            }
-            result => result,
         }
     }
 

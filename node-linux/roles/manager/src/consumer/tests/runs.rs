@@ -46,13 +46,14 @@ async fn a_run_of_another_site_overtakes_an_item_that_keeps_failing_and_does_not
 }
 
 #[tokio::test]
-async fn runs_are_dropped_if_the_leader_has_no_route_for_them() {
-    let poison = [("run1", Mood::Status(404)), ("run2", Mood::Status(405))];
-    let (running, web) = consumer(&["run1", "a", "run2", "b"], &poison, long()).await;
-    running.finished(4).await;
-    assert_eq!((web.stored(), web.posts().len()), (vec!["a".to_owned(), "b".to_owned()], 4));
-    assert!(running.broker.rejected().is_empty());
-    assert!(running.health.is_ready());
+async fn a_run_waits_while_the_node_answers_404() {
+    let (running, web) = consumer(&["run1"], &[("run1", Mood::Status(404))], long()).await;
+    eventually(async || web.posts().len() >= 4).await;
+    assert!(running.broker.acked().is_empty() && running.broker.rejected().is_empty());
+
+    web.set(|script| script.poison.clear());
+    running.finished(1).await;
+    assert_eq!(web.stored(), ["run1"]);
     running.stop().await;
 }
 
@@ -70,7 +71,7 @@ async fn a_run_that_can_never_be_stored_is_a_dead_letter_and_holds_no_item_back(
 
 #[tokio::test]
 async fn runs_share_a_request_and_go_one_by_one_if_that_fails() {
-    for (poison, sizes) in [(&[][..], &[3][..]), (&[("run2", Mood::Status(404))], &[3, 1, 1, 1])] {
+    for (poison, sizes) in [(&[][..], &[3][..]), (&[("run2", Mood::Content)], &[3, 1, 1, 1])] {
         let (running, web) = consumer(&["run1", "run2", "run3"], poison, long()).await;
         running.finished(3).await;
         assert_eq!(web.posts().iter().map(|(_, sites)| sites.len()).collect::<Vec<_>>(), sizes);
