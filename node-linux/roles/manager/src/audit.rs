@@ -106,7 +106,7 @@ impl Audit {
     }
 
     async fn audit_scraper(&self, url: &str, known: &mut BTreeMap<String, SiteAudit>) {
-        // The report on the pipeline shows a scraper that does not answer. Earlier releases lack this route.
+        // The report on the pipeline shows a scraper that does not answer.
         let Ok(PublishedSites { sites }) = self.client.get_json(url, PATH, TIMEOUT).await else { return };
         known.retain(|name, _| sites.iter().any(|listed| listed.site == *name));
         for PublishedSite { site, version } in sites {

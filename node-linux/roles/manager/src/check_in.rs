@@ -38,7 +38,7 @@ impl CheckIns {
         let name = format!("{}:{}", rustix::system::uname().nodename().to_string_lossy(), self.port);
         let check_in = CheckIn { name, is_leaving };
 
-        // A leader of release 0.2.4 lacks the route. Other tasks report a leader that does not answer.
+        // Other tasks report a leader that does not answer.
         if let Err(error) = self.client.post_json::<()>(&leader.url, CHECK_IN_PATH, &check_in, SOURCE_TIMEOUT).await {
             tracing::debug!(%error, "the leader has not taken the check-in");
         }

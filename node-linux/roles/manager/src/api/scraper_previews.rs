@@ -40,7 +40,7 @@ impl ScraperPreviews {
             match self.ask(url, settings, progress).await {
                 Ok(preview) => return Ok(preview),
                 Err(ClientError::Refused { status: 422, problem }) => return Err(*problem),
-                // A scraper of an earlier release, or one that takes no orders.
+                // A scraper that takes no orders has no such route.
                 Err(ClientError::Refused { status: 404, .. }) => {}
                 Err(error) => outage = Some(format!("the scraper at {url} cannot read the page ({error})")),
             }
@@ -64,13 +64,8 @@ impl ScraperPreviews {
         progress: Option<&ProgressSender>,
     ) -> Result<SitePreview, ClientError> {
         self.client.get_status(&format!("{}/healthz", url.trim_end_matches('/')), PROBE_TIMEOUT).await?;
-        if let Some(progress) = progress {
-            match self.client.preview_events(url, settings).await {
-                // A scraper of an earlier release has only the brief preview.
-                Err(ClientError::Refused { status: 404, .. }) => {}
-                response => return preview_events::receive(response?.bytes_stream(), progress).await,
-            }
-        }
-        self.client.preview_site(url, settings).await
+        let Some(progress) = progress else { return self.client.preview_site(url, settings).await };
+        let response = self.client.preview_events(url, settings).await?;
+        preview_events::receive(response.bytes_stream(), progress).await
     }
 }

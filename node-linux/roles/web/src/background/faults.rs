@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use symphony_adapters::{http::ClientError, unix_time::now_ms};
+use symphony_adapters::unix_time::now_ms;
 use symphony_cluster::operate::Cluster;
 use symphony_faults::{
     ClusterHealth, FAULTS_PATH, Fault, FaultList, MailedFault, Observation, Subject, WebIo, WebWatch, observe_every,
@@ -81,8 +81,6 @@ impl WebIo for Surroundings {
                     faults.retain(|fault| known.iter().all(|known| known.id != fault.id));
                     known.extend(faults);
                 }
-                // A manager of an earlier release lacks the route.
-                Err(ClientError::Refused { status: 404, .. }) => {}
                 Err(error) => {
                     let id = format!("manager-{url}");
                     let cause = format!("{url}: {error}");

@@ -1,10 +1,10 @@
 //! Asks the API for the previews that a form needs.
 
-use axum::http::{Method, StatusCode};
+use axum::http::StatusCode;
 use symphony_adapters::http::{ClientError, Problem};
 use symphony_model::{
     definition::SiteTable,
-    preview::{PREVIEW_EVENTS_PATH, SITE_PREVIEW_PATH, SitePreview},
+    preview::{PREVIEW_EVENTS_PATH, SitePreview},
 };
 use symphony_service::preview_events::{self, ProgressSender};
 
@@ -23,11 +23,7 @@ impl Previewer {
 
     /// Reads a site, for as long as a check may take.
     pub(super) async fn read(&self, site: &SiteTable) -> Result<SitePreview, Problem> {
-        let events = match self.operator.stream(PREVIEW_EVENTS_PATH, site).await {
-            // A leader or a manager of an earlier release has only the brief preview.
-            Err(Problem { status: 404, .. }) => return self.operator.send(Method::POST, SITE_PREVIEW_PATH, site).await,
-            events => events?,
-        };
+        let events = self.operator.stream(PREVIEW_EVENTS_PATH, site).await?;
         preview_events::receive(events.into_data_stream(), &self.progress).await.map_err(|error| match error {
             ClientError::Refused { problem, .. } => *problem,
             error => Problem::new(StatusCode::SERVICE_UNAVAILABLE).with_detail(format!("{error}; try again")),
