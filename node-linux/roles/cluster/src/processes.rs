@@ -49,15 +49,6 @@ pub(crate) fn in_session(session: Pid) -> Vec<Pid> {
         .collect()
 }
 
-/// Returns whether a process of this name runs whose parent is another program.
-pub(crate) fn has_orphan(name: &str) -> bool {
-    let path = |process: Pid, file| format!("/proc/{}/{file}", process.as_raw_nonzero());
-    let program = |process| fs::read_link(path(process, "exe")).ok();
-    all()
-        .filter(|process| fs::read_to_string(path(*process, "comm")).is_ok_and(|comm| comm.trim_end() == name))
-        .any(|process| stat(process).is_some_and(|it| !it.has_ended && it.parent.and_then(program) != program(process)))
-}
-
 pub(crate) fn has_ended(process: Pid) -> bool {
     stat(process).is_none_or(|stat| stat.has_ended)
 }
@@ -99,28 +90,4 @@ fn stat(process: Pid) -> Option<Stat> {
 
 fn parse(text: &str) -> Option<Pid> {
     Pid::from_raw(text.parse().ok().filter(|id| *id > 0)?)
-}
-
-#[cfg(test)]
-mod tests {
-    use std::{
-        io::Read as _,
-        process::{Command, Stdio},
-    };
-
-    use super::*;
-
-    #[test]
-    #[cfg_attr(target_os = "macos", ignore = "needs /proc")]
-    fn only_a_process_whose_parent_is_another_program_is_an_orphan() {
-        let [outer, inner] = ["outer", "inner"].map(|name| format!("{name}{}", std::process::id()));
-        let script =
-            format!("printf {outer} > /proc/self/comm; (printf {inner} > /proc/self/comm; echo; read -r _); exit");
-        let mut shell =
-            Command::new("sh").args(["-c", &script]).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
-        shell.stdout.take().unwrap().read_exact(&mut [0]).unwrap();
-        assert_eq!([has_orphan(&outer), has_orphan(&inner)], [true, false]);
-        shell.wait().unwrap();
-        assert!(!has_orphan(&outer));
-    }
 }

@@ -1,7 +1,7 @@
 //! The value of the election on Linux: the addresses of the members, and a small part for the user.
 //!
-//! The value is a [`Directory`] in postcard, followed by the letter `V` and the number of the format in one byte. The
-//! mark comes last, where release 0.1 does not look. A value without it has format 1. Every later format must begin
+//! The value is a [`Directory`] in postcard, followed by the letter `V` and the number of the format in one byte. A
+//! value without that mark, as in the state files of release 0.1, has format 1. Every later format must begin
 //! with the same addresses, so that all members still find each other.
 
 use std::collections::BTreeMap;

@@ -8,13 +8,13 @@ use symphony_adapters::{
     udp,
 };
 use symphony_config as config;
-use symphony_raft::{DocumentVersion, Member, NodeId, PROMISE_ASSUMED};
+use symphony_raft::{DocumentVersion, Member, NodeId};
 use tokio::net::UdpSocket;
 
 use super::{
     ElectionError, NodeConfig, cluster_id, directory::Directory, first_members, memberless_state, origin_of, timing,
 };
-use crate::{keys::LiveKeys, processes};
+use crate::keys::LiveKeys;
 
 /// What a node needs for its start. It holds the socket and the lock of the state file.
 pub struct Prepared {
@@ -52,7 +52,7 @@ pub async fn prepare(node: &config::Node) -> Result<Prepared, ElectionError> {
     let seed = getrandom::u64().map_err(ElectionError::Random)?;
     let socket =
         udp::bind(node.listen).await.map_err(|source| ElectionError::Socket { address: node.listen, source })?;
-    let stored = open_existing(&node.state)?.map(|(store, state)| (store, covering_orphaned_program(state)));
+    let stored = open_existing(&node.state)?;
     let cluster = cluster_id(&node.cluster);
     let timing = timing(node);
     let config = match &stored {
@@ -99,16 +99,6 @@ fn has_joined_under_new_id(node: &config::Node, state: &State, id: u16) -> bool 
     let Some(listed) = node.members.iter().find(|member| member.id == node.id) else { return false };
     let addresses = Directory::decode_addresses(state.document().value()).names();
     addresses.get(&NodeId(id)) == Some(&listed.address) || node.members.iter().all(|member| member.id != id)
-}
-
-/// Makes the node wait at its start if a program of an earlier release may still run.
-///
-/// The guard of such a release outlives a node that was killed. The state file of that release does not say how long its
-/// lease was (the *promise*), and the other members may not know of the lease either. So if an orphaned guard runs, the
-/// node assumes a lease of `PROMISE_ASSUMED`.
-fn covering_orphaned_program(state: State) -> State {
-    let may_run = state.promise().is_none() && processes::has_orphan("lease-guard");
-    if may_run { state.with_promise(Some(PROMISE_ASSUMED)) } else { state }
 }
 
 /// Opens the state file. If there is none, checks that it can be created.

@@ -134,13 +134,4 @@ mod tests {
             assert!(own.disagreement(2, theirs.as_ref()).is_some(), "{theirs:?}");
         }
     }
-
-    #[test]
-    fn a_stray_address_is_found_in_the_report_of_an_older_release() {
-        let json = r#"{"paused": false, "floating": {"addresses": ["10.0.0.9/24"], "active": false,
-            "problem": "10.0.0.9 is on this machine already, and not from this node; remove it there"}}"#;
-        let report: PeerReport = serde_json::from_str(json).unwrap();
-        assert!(report.has_stray([10, 0, 0, 9].into()));
-        assert!(!report.has_stray([10, 0, 0, 8].into()));
-    }
 }

@@ -43,8 +43,7 @@ pub(super) struct Peer {
 pub(super) struct PeerReport {
     pub(super) paused: bool,
     pub(super) floating: Option<FloatingReport>,
-    /// Older releases give none.
-    pub(super) stray_addresses: Option<Vec<IpAddr>>,
+    pub(super) stray_addresses: Vec<IpAddr>,
 }
 
 struct Poller {
@@ -68,12 +67,7 @@ impl Peers {
 impl PeerReport {
     /// Returns whether the member has this address from another tool.
     pub(super) fn has_stray(&self, ip: IpAddr) -> bool {
-        if let Some(strays) = &self.stray_addresses {
-            return strays.contains(&ip);
-        }
-        // Older releases tell it only in these words.
-        let problem = self.floating.as_ref().and_then(|floating| floating.problem.as_ref());
-        problem.is_some_and(|problem| problem.starts_with(&format!("{ip} is on this machine already")))
+        self.stray_addresses.contains(&ip)
     }
 }
 

@@ -122,7 +122,7 @@ impl Cluster {
         self.monitor.events(self.id)
     }
 
-    /// Leaves out members that do not answer, and those of earlier releases, which have no events.
+    /// Leaves out members that do not answer.
     async fn gather_events(&self, members: &[MemberInfo]) -> Vec<JobEvent> {
         let others = members.iter().filter(|member| member.id != self.id);
         let responses = others.map(|member| self.fetch::<Vec<JobEvent>>(member, "/v1/node/events", EXCHANGE_TIMEOUT));

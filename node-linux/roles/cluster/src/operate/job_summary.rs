@@ -42,7 +42,7 @@ impl ClusterReport {
 
         let why = match self.leader.as_ref().map(|leader| (leader.id, self.leading_member())) {
             None => "there is no leader".to_owned(),
-            // The leader has been removed, does not answer over HTTP, or is of release 0.1.
+            // The leader has been removed, or does not answer over HTTP.
             Some((id, None | Some(MemberReport { election_timeout_ms: None, .. }))) => {
                 return Some(ProgramSummary { is_running: None, text: format!("is not reported by node {id}") });
             }

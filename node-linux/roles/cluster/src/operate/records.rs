@@ -27,9 +27,9 @@ pub struct LeaderChange {
     pub gap_ms: Option<u64>,
     /// Why, in words.
     pub reason: String,
-    /// Why, as a code. Nodes of release 0.1 give none.
-    pub reason_code: Option<ReasonCode>,
-    /// Why the old leader's leadership ended, by its own report. None after a crash, and from a node of release 0.1.
+    /// Why, as a code.
+    pub reason_code: ReasonCode,
+    /// Why the old leader's leadership ended, by its own report. None after a crash.
     pub end_code: Option<EndCode>,
 }
 
@@ -104,7 +104,7 @@ fn change(old: Option<&TenureReport>, new: &TenureReport) -> LeaderChange {
     let by_wall_clocks = end.and_then(|end| u64::try_from(new.began_ms.saturating_sub(end.at_ms)).ok());
     let gap_ms = takeover.and_then(|takeover| takeover.gap_ms).or(by_wall_clocks);
     let end_code = old.and_then(|old| old.end_code);
-    LeaderChange { at_ms: new.began_ms, term: new.term, from, to, gap_ms, reason, reason_code: Some(code), end_code }
+    LeaderChange { at_ms: new.began_ms, term: new.term, from, to, gap_ms, reason, reason_code: code, end_code }
 }
 
 #[cfg(test)]
@@ -157,12 +157,10 @@ mod tests {
     }
 
     #[test]
-    fn changes_of_earlier_and_later_versions_are_read() {
-        let mut change = json!({ "at_ms": 0, "term": 2, "to": 1, "reason": "node 2 was stopped by an operator" });
-        let read = |change: &Value| LeaderChange::deserialize(change).map(|read| (read.reason_code, read.end_code));
-        assert_eq!(read(&change).unwrap(), (None, None));
-        change["reason_code"] = json!("eclipse");
-        change["end_code"] = json!("sunrise");
-        assert_eq!(read(&change).unwrap(), (Some(ReasonCode::Other), Some(EndCode::Other)));
+    fn the_codes_of_a_later_version_are_read() {
+        let change =
+            json!({ "at_ms": 0, "term": 2, "to": 1, "reason": "", "reason_code": "eclipse", "end_code": "sunrise" });
+        let read = LeaderChange::deserialize(change).unwrap();
+        assert_eq!((read.reason_code, read.end_code), (ReasonCode::Other, Some(EndCode::Other)));
     }
 }

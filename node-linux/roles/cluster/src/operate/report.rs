@@ -56,7 +56,7 @@ pub struct LeaderReport {
     pub since_ms: Option<i64>,
     /// Why there was an election.
     pub reason: Option<String>,
-    /// Why there was an election, as a code. Nodes of release 0.1 give none.
+    /// Why there was an election, as a code.
     pub reason_code: Option<ReasonCode>,
     /// Why the leadership before this one ended, by its leader's own report.
     pub end_code: Option<EndCode>,
@@ -92,7 +92,7 @@ pub struct MemberReport {
     pub version: Option<String>,
     /// Its alarms and failed dependencies.
     pub alarms: Vec<String>,
-    /// Its alarms with their kinds. Earlier releases give none.
+    /// Its alarms with their kinds.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub alarm_details: Vec<AlarmDetail>,
     /// Why it does not answer over HTTP. A board never does.
@@ -108,9 +108,8 @@ pub struct MemberReport {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stray_addresses: Vec<IpAddr>,
     /// Whether it leads only if no other can, because its check, its program or its floating address has failed.
-    #[serde(default)]
     pub reluctant: bool,
-    /// Its `node.election_timeout_min`, in milliseconds. Nodes of release 0.1 give none.
+    /// Its `node.election_timeout_min`, in milliseconds. Unknown if it does not answer over HTTP.
     pub election_timeout_ms: Option<u64>,
 }
 
@@ -145,7 +144,6 @@ pub(super) struct NodeReport {
     pub(super) lease_ms: Option<u64>,
     pub(super) paused: bool,
     pub(super) alarms: Vec<String>,
-    #[serde(default)]
     alarm_details: Vec<AlarmDetail>,
     contacts: Vec<Contact>,
     /// The present tenure and the one before.
@@ -153,11 +151,9 @@ pub(super) struct NodeReport {
     pub(super) program: Option<ProgramReport>,
     pub(super) check: Option<CheckReport>,
     pub(super) floating: Option<FloatingReport>,
-    #[serde(default)]
     stray_addresses: Vec<IpAddr>,
-    #[serde(default)]
     pub(super) reluctant: bool,
-    election_timeout_ms: Option<u64>,
+    election_timeout_ms: u64,
 }
 
 #[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -215,7 +211,7 @@ impl Cluster {
             stray_addresses: self.monitor.stray_addresses(),
             check: self.monitor.check(),
             reluctant: self.monitor.is_reluctant(),
-            election_timeout_ms: Some(millis(self.book.node.election_timeout_min)),
+            election_timeout_ms: millis(self.book.node.election_timeout_min),
         })
     }
 
@@ -245,7 +241,7 @@ impl Cluster {
             LeaderReport {
                 id,
                 since_ms: change.as_ref().map(|change| change.at_ms),
-                reason_code: change.as_ref().and_then(|change| change.reason_code),
+                reason_code: change.as_ref().map(|change| change.reason_code),
                 end_code: change.as_ref().and_then(|change| change.end_code),
                 reason: change.map(|change| change.reason),
                 accepts_writes: node(id).map(|node| node.accepts_writes),
@@ -341,7 +337,7 @@ impl Cluster {
             floating: node.and_then(|node| node.floating.clone()),
             stray_addresses: node.map(|node| node.stray_addresses.clone()).unwrap_or_default(),
             reluctant: node.is_some_and(|node| node.reluctant),
-            election_timeout_ms: node.and_then(|node| node.election_timeout_ms),
+            election_timeout_ms: node.map(|node| node.election_timeout_ms),
         }
     }
 }

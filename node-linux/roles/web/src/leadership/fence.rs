@@ -112,7 +112,7 @@ impl DatabaseFence {
 
     async fn reason(&self, term: u64) -> Option<String> {
         let change = self.cluster().await?.change_in(term).await?;
-        (change.reason_code != Some(ReasonCode::HistoryBegins)).then_some(change.reason)
+        (change.reason_code != ReasonCode::HistoryBegins).then_some(change.reason)
     }
 }
 
