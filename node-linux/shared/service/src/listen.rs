@@ -2,7 +2,7 @@
 
 use std::{io, net::SocketAddr, time::Duration};
 
-use axum::{Router, http::Uri};
+use axum::Router;
 use symphony_adapters::{
     dual_stack,
     http::{Health, Listener, Problem, health::DependencyStatus, operations, serve},
@@ -65,7 +65,7 @@ pub fn with_hosts(listener: Listener, config: &Config) -> Listener {
 /// Adds health and metrics to the routes of a role that starts. Other requests get 503.
 pub fn starting_routes(routes: Router, health: &Health) -> Router {
     let awaited = health.clone();
-    operations(health).merge(routes).fallback(move |uri: Uri| async move { answer_while_starting(&uri, &awaited) })
+    operations(health).merge(routes).fallback(move || async move { answer_while_starting(&awaited) })
 }
 
 /// Serves `routes` until `work` is done, and returns its result. Returns none if `shutdown` came first.
@@ -103,16 +103,11 @@ pub async fn finish(server: JoinHandle<io::Result<()>>) -> Result<(), ServiceErr
 }
 
 /// Names the dependencies that are down, but not their errors: everybody gets this answer, even from a private server.
-fn answer_while_starting(uri: &Uri, health: &Health) -> Problem {
+fn answer_while_starting(health: &Health) -> Problem {
     let dependencies = health.report().dependencies.into_iter();
     let down = dependencies.filter(|dependency| dependency.status == DependencyStatus::Down);
     let awaited: String = down.map(|dependency| format!(", and waits for its {}", dependency.name)).collect();
     let detail = format!("this process is still starting{awaited}; /readyz has the details");
-
-    // Released nodes that join a cluster know a starting member by 404 on these routes.
-    if uri.path() == "/v1/members" || uri.path().starts_with("/v1/members/") {
-        return Problem::not_found(detail);
-    }
     Problem::unavailable(detail, RETRY_AFTER)
 }
 

@@ -90,7 +90,7 @@ async fn it_answers_503_while_it_waits() {
     let _serve = Symphony::start(PROGRAM, folder.path(), "serve", ["serve", "--listen", &address, &database], &[]);
     until_unready(&Visitor::new(), &format!("http://{address}"), "database").await;
 
-    for (path, status) in [("/v1/items/00bb05", 503), ("/app/", 503), ("/leader", 503), ("/v1/members", 404)] {
+    for (path, status) in [("/v1/items/00bb05", 503), ("/app/", 503), ("/leader", 503), ("/v1/members", 503)] {
         assert_eq!(Visitor::new().get(&format!("http://{address}{path}")).await.status(), status, "{path}");
     }
 }

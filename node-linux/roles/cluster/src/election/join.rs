@@ -110,7 +110,7 @@ impl Newcomer<'_> {
             };
             let reason = match attempt.await {
                 Err(JoinError::Client(ClientError::Unavailable(reason))) => reason,
-                // 404 comes from a member that is still starting.
+                // A member of release 0.2.7 answers 404 while it starts.
                 Err(JoinError::Client(
                     error @ (ClientError::NotLeader { .. } | ClientError::Refused { status: 404 | 409, .. }),
                 )) => error.to_string(),

@@ -116,7 +116,7 @@ async fn a_stranger_learns_what_is_down_but_not_why() {
 #[tokio::test]
 async fn a_private_server_is_private_from_its_start() {
     let server = starting(&config(true));
-    for (path, status) in [(FAULTS_PATH, 401), ("/metrics", 401), ("/healthz", 200), ("/v1/members", 404), ("/", 503)] {
+    for (path, status) in [(FAULTS_PATH, 401), ("/metrics", 401), ("/healthz", 200), ("/v1/members", 503), ("/", 503)] {
         assert_eq!(ask(&server, Method::GET, path, &[]).await.status, status, "{path}");
     }
 }
