@@ -7,7 +7,7 @@
 //! - *Derived* columns for sorting, searching and matching, such as `sort_title` and `gtin`. They are current while
 //!   `derived_at_ms` equals `stored_at_ms`.
 //!
-//! An earlier release moves `stored_at_ms` without writing these columns. `Store::catch_up_items` then fills them in.
+//! Releases before 0.2.7 may have stored a row without these columns. `Store::catch_up_items` fills them in.
 
 use std::{
     collections::BTreeMap,

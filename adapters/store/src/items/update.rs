@@ -19,7 +19,7 @@ use crate::query::value;
 use crate::store::Store;
 use crate::write::Write;
 
-/// Returns up to 500 items that an earlier release has written. Such a release moves `stored_at_ms`, but neither
+/// Returns up to 500 items that an earlier release has written. Such a release has moved `stored_at_ms`, but neither
 /// `derived_at_ms` nor `summarized_at_ms`: see the module `row`.
 const BEHIND: &str = "
     SELECT id, summarized_at_ms IS NULL OR summarized_at_ms <> stored_at_ms AS has_old_notes,

@@ -39,7 +39,7 @@ impl ListedRow {
     }
 }
 
-/// Returns the start of a query for [`ListedRow`]s. The old price is left out while an earlier release has outdated it.
+/// Returns the start of a query for [`ListedRow`]s. The old price is left out until `catch_up_items` has renewed it.
 pub(crate) fn select(order: Order) -> String {
     format!(
         "SELECT id, site, url, title, CAST(fields AS TEXT) AS fields, scraped_at_ms, first_stored_at_ms, stored_at_ms,

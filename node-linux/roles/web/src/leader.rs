@@ -2,6 +2,7 @@
 
 pub(crate) mod clock;
 pub(crate) mod definitions;
+pub(crate) mod migration;
 pub(crate) mod muted_limits;
 pub(crate) mod outbox;
 pub(crate) mod retention;

@@ -190,7 +190,7 @@ impl Store {
             visit(id, fingerprint);
             Ok(())
         };
-        // An earlier release moves `stored_at_ms` without writing the fingerprint or `derived_at_ms`. If the times differ, the
+        // An earlier release has moved `stored_at_ms` without writing the fingerprint or `derived_at_ms`. If the times differ, the
         // fingerprint may be outdated, and counts as unknown.
         present::visit(self, site, "CASE WHEN derived_at_ms = stored_at_ms THEN fingerprint END", visit).await
     }

@@ -1,4 +1,4 @@
-//! Deletes expired data, and converts the data of earlier releases. Only the leader does this.
+//! Deletes expired data. Only the leader does this.
 
 use std::time::Duration;
 
@@ -15,9 +15,6 @@ use crate::WebState;
 /// Time between searches for old data.
 const CHECK_EVERY: Duration = Duration::from_secs(10);
 
-/// Time between searches for items of an earlier release.
-const SUMMARIZE_EVERY: Duration = Duration::from_secs(2);
-
 /// Largest difference between the clocks of the database and this machine. If one of them is wrong, everything may look
 /// old.
 const CLOCKS_APART_MAX: Duration = Duration::from_secs(3600);
@@ -28,27 +25,6 @@ pub(crate) async fn run(web: WebState) {
     loop {
         let token = task.next().await;
         task.finish(&token, delete_expired(&web, &token).await);
-    }
-}
-
-/// Brings the items that an earlier release has written up to date while this node leads, until dropped.
-pub(crate) async fn summarize(web: WebState) {
-    let mut task =
-        LeaderTask::new(&web, SUMMARIZE_EVERY, "cannot prepare the items of an earlier release; trying again");
-    let mut are_prices_searched = false;
-    loop {
-        let token = task.next().await;
-        let step = || async {
-            Ok(web.database.catch_up_items(&token).await? > 0 || web.database.catch_up_sites(&token).await?)
-        };
-        let cycle = async {
-            if !are_prices_searched {
-                web.database.outdate_former_prices(&token).await?;
-                are_prices_searched = true;
-            }
-            in_steps(step).await
-        };
-        task.finish(&token, cycle.await);
     }
 }
 
