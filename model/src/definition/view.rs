@@ -5,7 +5,7 @@ use serde_json::{Map, Value};
 
 use super::{Definition, Kind, State};
 use crate::{
-    health::{Condition, SourceHealth},
+    health::Condition,
     lease::RunProgress,
     run::RunResult,
 };
@@ -78,10 +78,9 @@ pub struct DefinitionQuery {
 pub struct SettingsRequest(pub Map<String, Value>);
 
 impl DefinitionView {
-    /// Returns the state of the runs, also for the response of a node of release 0.2.2, which names none.
-    pub fn condition_at(&self, now_ms: i64) -> Condition {
-        let by_runs = || SourceHealth::from_runs(self.running_since_ms, self.last_run.as_ref(), now_ms).condition();
-        self.condition.unwrap_or_else(by_runs)
+    /// Returns the state of the runs, which is unknown until one has begun.
+    pub fn condition(&self) -> Condition {
+        self.condition.unwrap_or(Condition::Unknown)
     }
 }
 

@@ -102,7 +102,7 @@ pub(super) fn table(definition: &DefinitionView) -> String {
 
 fn state(definition: &DefinitionView) -> Cell {
     let DefinitionView { kind, state, running_since_ms, .. } = definition;
-    match definition.condition_at(now_ms()) {
+    match definition.condition() {
         _ if *state == State::Paused => Cell::styled("paused", WARNING),
         _ if *kind == Kind::Rule => Cell::plain("active"),
         _ if definition.link_error.is_some() => Cell::styled("link fails", BAD),

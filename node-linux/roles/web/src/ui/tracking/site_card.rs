@@ -37,7 +37,7 @@ pub(crate) fn url(name: &str) -> String {
 
 pub(crate) fn card(site: &DefinitionView, place: Place, now_ms: i64) -> Markup {
     let is_defined = site.state != definition::State::Undefined;
-    let (tone, word) = match site.condition_at(now_ms) {
+    let (tone, word) = match site.condition() {
         _ if is_paused(site) => ("plain", "paused"),
         Condition::Unknown if site.running_since_ms.is_some() => ("plain", "first run"),
         Condition::Unknown if is_defined => ("plain", "no run yet"),
@@ -74,7 +74,7 @@ pub(crate) fn card(site: &DefinitionView, place: Place, now_ms: i64) -> Markup {
                 (None, None) if is_defined => p.muted { "It waits for its first run." },
                 (None, None) => p.muted { "It has items, but no scraper has reported a run." },
             }
-            @if is_overdue(site, now_ms) {
+            @if is_overdue(site) {
                 p.finding {
                     @if site.running_since_ms.is_some() { "The run has not ended." } @else { "The next run has not begun." }
                     " Check the scraper and the queue on the page "
@@ -97,8 +97,8 @@ fn is_paused(site: &DefinitionView) -> bool {
     site.state == definition::State::Paused
 }
 
-fn is_overdue(site: &DefinitionView, now_ms: i64) -> bool {
-    !is_paused(site) && site.condition_at(now_ms) == Condition::Overdue
+fn is_overdue(site: &DefinitionView) -> bool {
+    !is_paused(site) && site.condition() == Condition::Overdue
 }
 
 fn last_run(site: &DefinitionView, run: &RunResult, now_ms: i64) -> Markup {
@@ -117,7 +117,7 @@ fn last_run(site: &DefinitionView, run: &RunResult, now_ms: i64) -> Markup {
                     @match (site.running_since_ms, run.next_at_ms) {
                         _ if is_paused(site) => "when it is resumed",
                         (Some(since_ms), _) => { "began " (time::ago(since_ms, now_ms)) }
-                        (None, Some(at_ms)) if at_ms < now_ms && site.condition_at(now_ms) >= Condition::Overdue => { "due " (time::ago(at_ms, now_ms)) }
+                        (None, Some(at_ms)) if at_ms < now_ms && site.condition() >= Condition::Overdue => { "due " (time::ago(at_ms, now_ms)) }
                         (None, Some(at_ms)) => (time::ahead(at_ms, now_ms)),
                         (None, None) => "not planned",
                     }
