@@ -8,9 +8,6 @@ use super::{
     outline::is_same_name,
 };
 
-/// Most problems of rows that a feed remembers as text.
-const PROBLEMS_MAX: usize = 20;
-
 /// The last stored list of a feed. The database stores this as JSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -19,7 +16,8 @@ pub struct LastList {
     pub reading: ListReading,
     /// Its rows that could not be read.
     pub bad_rows: u64,
-    /// The first of their problems, without the numbers of the rows. Release 0.2.4 compares these.
+    /// The texts of the first problems, which releases up to 0.2.4 have stored in place of `fingerprints`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub problems: Vec<String>,
     /// A hash of each problem that its report names; none up to release 0.2.4.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -57,7 +55,7 @@ impl LastList {
         Self {
             reading,
             bad_rows: list.report.bad_rows,
-            problems: list.report.problems.iter().take(PROBLEMS_MAX).map(|problem| problem.text.clone()).collect(),
+            problems: Vec::new(),
             fingerprints: row_fingerprints(&list.report),
             sha256: Some(list.sha256.clone()),
             reader: None,

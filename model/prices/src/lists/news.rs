@@ -100,7 +100,7 @@ impl KnownRows {
 
     fn from_last(last: &LastList) -> Self {
         let fingerprints = if last.fingerprints.is_empty() {
-            // Release 0.2.4 stores only the first texts.
+            // Release 0.2.4 has stored only the first texts.
             last.problems.iter().map(|text| row_fingerprint(text)).collect()
         } else {
             last.fingerprints.clone()
