@@ -1,7 +1,7 @@
 //! The problems that cause notices through the outbox, and what each kind of problem sends to whom.
 //!
 //! A subject says whether its problem is there. [`NoticeKind::step`] decides what follows. Whether a problem has had its notice
-//! is remembered where release 0.2.4 remembers it, so that a cluster with both releases repeats no notice:
+//! is stored with its subject:
 //!
 //! | kind | remembered in |
 //! |---|---|

@@ -106,7 +106,7 @@ pub struct UnreadPage {
 }
 
 impl RunResult {
-    /// Returns why the run has not read its tracked product. Scrapers of release 0.2.1, and runs that could not start, have
+    /// Returns why the run has not read its tracked product. Stored results of release 0.2.1, and runs that could not start, have
     /// only findings.
     pub fn product_failure(&self) -> Option<Failure> {
         if let Some(product) = &self.product {

@@ -33,7 +33,7 @@ pub struct MutedLimit {
     /// The source for which it is muted; none if that may be several.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub site: Option<String>,
-    /// The number of items that it cannot judge. Release 0.2.6 words every cause with this field and the next two.
+    /// The number of items that it cannot judge.
     pub items: u64,
     /// The title of one of them.
     pub title: String,

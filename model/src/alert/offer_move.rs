@@ -94,7 +94,7 @@ impl OfferMove {
     /// here: see [`implied_stock`](crate::change::ChangedValues::implied_stock).
     fn is_back_in_stock(&self, rule: &Rule) -> bool {
         match (self.old_stock, self.stock) {
-            // A person who waits for the stock wants to order. A webhook gets no event here, as in earlier releases.
+            // A person who waits for the stock wants to order. A webhook gets no event here.
             (Some(Stock::OutOfStock), Some(Stock::Preorder)) => rule.is_for_people(),
             (Some(Stock::OutOfStock | Stock::Preorder), Some(Stock::InStock)) => true,
             // An item that returns to its site can be bought, unless it says otherwise.

@@ -65,7 +65,7 @@ impl Rule {
     }
 
     /// Returns the limit below which a price reaches `target`. For people, €200 reaches a target of €200. A webhook needs a
-    /// lower price, as in earlier releases.
+    /// lower price.
     fn limit_of_target(&self, target: &Limit) -> Limit {
         if self.is_for_people() { target.inclusive() } else { target.clone() }
     }

@@ -1,4 +1,4 @@
-//! The released words for the health of a source.
+//! The words of the API for the health of a source.
 
 use serde::{Deserialize, Serialize};
 

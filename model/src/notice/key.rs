@@ -1,4 +1,4 @@
-//! The keys of notices in the outbox. Other releases write and read the same bytes.
+//! The keys of notices in the outbox. The database stores them, so their bytes must not change.
 //!
 //! | subject | key |
 //! |---|---|

@@ -80,7 +80,7 @@ impl FileDigest {
 
 /// Returns whether a deadline has come.
 ///
-/// A deadline that is over a day away counts too. It was not moved when the clock stepped back, as happens under a leader of
+/// A deadline that is over a day away counts too. It was not moved when the clock stepped back, as in a database of
 /// release 0.2.4. An early mail loses nothing.
 fn has_passed(deadline_ms: i64, now_ms: i64) -> bool {
     deadline_ms <= now_ms || is_ahead(deadline_ms.saturating_sub(DAY_MS), now_ms)

@@ -75,7 +75,6 @@ struct Rest<'a> {
     reading_changed: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     correction: bool,
-    /// A leader of release 0.2.1 finds this only at the end of the JSON.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     retired: bool,
 }

@@ -59,7 +59,7 @@ const CLOSE: &str = "
 
 /// Cancels the summaries of the sites `$1` that have no new change. Listing all kinds lets the search use the index.
 ///
-/// A site with a waiting alert keeps its summary, because a leader of an earlier release needs one to release alerts.
+/// A site with a waiting alert keeps its summary, because a due summary wakes the leader's task that releases alerts.
 const SKIP_EMPTY: &str = "
     UPDATE sites SET digest_due_at_ms = NULL
     WHERE name = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))

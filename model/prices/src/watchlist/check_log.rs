@@ -11,7 +11,7 @@ const ENTRIES_MAX: usize = 1000;
 /// Changes of different variants within this time come from one check, unless its result says otherwise.
 const CHECK_TIME_MAX_MS: u64 = 60_000;
 
-/// The checks that have brought changes. Release 0.2.2 has no log, and drops it when it saves a product.
+/// The checks that have brought changes. A product that release 0.2.2 has stored has no log.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct CheckLog {

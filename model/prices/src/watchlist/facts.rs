@@ -39,7 +39,7 @@ pub struct StoredFacts {
 }
 
 impl Check<'_> {
-    /// Returns the settings with which the scraper has read the page. A scraper of release 0.2.1 names none.
+    /// Returns the settings with which the scraper has read the page. The results of release 0.2.1 name none.
     pub(super) fn settings(&self) -> Option<SettingsHashes> {
         self.result.product.as_ref().map(|result| result.settings)
     }

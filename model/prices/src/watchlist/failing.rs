@@ -24,8 +24,7 @@ const CHECKS_MAX: u32 = 12;
 
 /// A series of failed checks.
 ///
-/// The database stores this as JSON. Release 0.2.2 reads the same JSON, and drops the members that it does not know
-/// when it writes the row. Those members therefore need a default.
+/// The database stores this as JSON. The members that the rows of release 0.2.2 lack need a default.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Failing {
     /// The failure of the latest check.

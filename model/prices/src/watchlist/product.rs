@@ -67,7 +67,6 @@ pub struct ProductSummary {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) recent: Option<RecentPrices>,
     /// Up to this time, a check that finds nothing new gives the same recent prices. It is missing until they are derived.
-    /// An earlier release drops it when it saves the product.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) recent_until_ms: Option<i64>,
     /// Id of the item of the chosen variant.
@@ -124,7 +123,7 @@ pub struct ProductBaseline {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) wanted_variant: Option<String>,
     pub(super) target: Option<Money>,
-    /// The last price of the present deal that a person was told. Release 0.2.5 drops it when it saves the product.
+    /// The last price of the present deal that a person was told.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) told_deal: Option<Money>,
     /// Whether a notice has said that the target has another currency.

@@ -28,7 +28,7 @@ impl Product {
         match (&mut self.baseline.identity, self.baseline.other.clone()) {
             // The page may change again before the next check, so only what the user has seen is admitted.
             (Some(known), Some(seen)) => known.follow(*seen),
-            // A scraper of release 0.2.2 does not tell what it has seen.
+            // A product that release 0.2.2 has stored does not tell what was seen.
             (identity, _) => *identity = None,
         }
         self.move_to_address(address);

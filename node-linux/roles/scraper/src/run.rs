@@ -105,7 +105,7 @@ pub(crate) struct Job {
     pub(crate) comparison: Option<Comparison>,
     /// None unless the site is a tracked product.
     pub(crate) product: Option<ExpectedProduct>,
-    /// The rounds of the product's shop, and when they came with the grant. A leader of release 0.2.2 sends none.
+    /// The rounds of the product's shop, and when they came with the grant. None without a grant, or for another kind of site.
     pub(crate) cadence: Option<(Cadence, Instant)>,
     pub(crate) pace: Arc<RateLimiter>,
     pub(crate) budget: Arc<MemoryBudget>,

@@ -42,7 +42,7 @@ struct MemberHealth {
     state: MemberState,
     /// Why it does not answer over HTTP.
     error: Option<String>,
-    /// Earlier releases have none.
+    /// Missing if it has no alarm.
     #[serde(default)]
     alarm_details: Vec<MemberAlarm>,
 }
@@ -155,9 +155,9 @@ impl ClusterHealth {
 
     /// Returns why a failover could not rely on a member. Several nodes may say the same.
     fn weaknesses_of(&self, member: &MemberHealth) -> BTreeSet<&str> {
-        // Usually the alarms of all members count, because a leader of release 0.2.4 passes on none of its followers. But
-        // while the leader finds a member silent, only the leader's alarms count. Such a leader does not tell its
-        // followers of the dead member, and each of them would blame its own link.
+        // Usually the alarms of all members count, because there may be no leader that answers over HTTP. But while the
+        // leader finds a member silent, only the leader's alarms count. A follower that has not learned of the dead member
+        // would blame its own link.
         let misses_member =
             |leader: &&MemberHealth| leader.alarm_details.iter().any(|alarm| alarm.kind == MEMBER_SILENT);
         let reporters = self.leader_row().filter(misses_member).map_or(self.members.as_slice(), std::slice::from_ref);

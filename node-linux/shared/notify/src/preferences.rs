@@ -159,8 +159,7 @@ impl MailServer {
             oauth.client_secret = kept.ok_or(Mistake::new("oauth.client_secret", reason))?.client_secret;
         }
 
-        // Release 0.2.6 ignores `oauth`. Without a password, its managers would send without a login, and use up the attempts
-        // of each mail. They refuse an empty password, and then leave the outbox to the other managers.
+        // The mailbox is the user in the server's URL, which has a user only together with a password.
         Ok(Self { password: Some(String::new()), oauth: Some(oauth), ..self })
     }
 
@@ -257,11 +256,9 @@ mod tests {
     }
 
     #[test]
-    fn a_manager_that_ignores_oauth_gets_no_mailer() {
-        let tls = Tls::new(None).unwrap();
+    fn a_stored_login_by_oauth_gives_a_mailer() {
         let stored = oauth(|_| ()).checked(None).unwrap();
-        assert!(stored.account().mailer(&tls).is_ok());
-        assert!(MailServer { oauth: None, ..stored }.account().mailer(&tls).is_err());
+        assert!(stored.account().mailer(&Tls::new(None).unwrap()).is_ok());
     }
 
     #[test]

@@ -127,7 +127,7 @@ impl DefinitionClient {
         };
         RequestError::Refused(match &problem.detail {
             Some(detail) if *status != 404 || detail.contains(self.kind.name()) => one_line(detail),
-            _ => format!("{} has no {}s: name a web node or a manager of this release", self.url, self.kind.name()),
+            _ => format!("{} has no {}s: name a web node or a manager", self.url, self.kind.name()),
         })
     }
 }

@@ -3,8 +3,8 @@
 //! The mark is a space after the JSON of a stored list's settings. The JSON still parses, but its text differs from that of
 //! any feed. So the leader takes the settings for changed, and reads the latest list again.
 //!
-//! Only [`mark_lists`] writes the mark, and only [`is_marked`] tests for it. It must stay a space, because other releases write
-//! and read the same mark.
+//! Only [`mark_lists`] writes the mark, and only [`is_marked`] tests for it. It must stay a space, because stored lists have
+//! this mark.
 
 use symphony_adapters::sql::DatabaseError;
 

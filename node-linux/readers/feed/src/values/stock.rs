@@ -87,7 +87,7 @@ pub(crate) struct ParsedStock {
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct DecimalSeparators {
     /// The separator of the list's prices. It decides *whether* a cell is a number of pieces. A cell that gives no
-    /// single whole number with it stays a text, as released programs expect.
+    /// single whole number with it stays a text, as in the stored items.
     pub(crate) prices: Option<Separator>,
     /// The separator of the stock column. It decides *which* number the cell is. While it is unknown, the separator of
     /// the prices decides that too.

@@ -34,7 +34,7 @@ const CLAIM: &str = "queue claim";
 const CLAIM_INTERVAL: Duration = Duration::from_secs(15);
 /// Longest wait for the database.
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(30);
-/// Time without a claim after which a consumer is foreign. It outlasts [`CLAIM_INTERVAL`], also that of earlier releases.
+/// Time without a claim after which a consumer is foreign. It outlasts [`CLAIM_INTERVAL`].
 const UNCLAIMED_TIME_MAX: Duration = Duration::from_secs(20);
 
 /// Who holds the queue.

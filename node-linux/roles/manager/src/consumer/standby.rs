@@ -1,7 +1,7 @@
 //! Only one manager consumes the queue, and the others stand by.
 //!
-//! A manager subscribes when the queue has no consumer, so it also stands by for a manager of an earlier release. A lock
-//! in the database keeps two from finding the queue vacant at once. This needs no permission in RabbitMQ beyond reading.
+//! A manager subscribes when the queue has no consumer. A lock in the database keeps two from finding the queue vacant at
+//! once. This needs no permission in RabbitMQ beyond reading.
 //!
 //! RabbitMQ goes on counting the consumers of a crashed node. So consumers are taken for dead if they take no waiting
 //! message for a minute, and no manager [claims](claim) to be one of them. RabbitMQ 4.3 keeps their messages for another minute,

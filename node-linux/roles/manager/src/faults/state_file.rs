@@ -28,7 +28,7 @@ pub(super) struct State {
     pub(super) destinations: StoredDestinations,
     /// The reported faults, while the database does not have them.
     pub(super) unsaved_faults: Vec<MailedFault>,
-    /// The revision of the destinations. Release 0.2.5 lacks this and the following members, and ignores them.
+    /// The revision of the destinations. The files of release 0.2.5 lack this and the following members.
     #[serde(default)]
     pub(super) revision: Option<i64>,
     /// A recent change in the database.

@@ -40,7 +40,7 @@ pub(crate) struct PreviewPolicy {
 }
 
 impl PreviewPolicy {
-    /// Returns none for the orders of a leader of release 0.2.1, which have no token.
+    /// Returns none if the orders have no valid token.
     pub(crate) fn from_orders(orders: &Orders) -> Option<Self> {
         let bearer = Bearer::new(orders.preview_token.as_ref()?).ok()?;
         Some(Self { bearer, reach: orders.reach.clone() })

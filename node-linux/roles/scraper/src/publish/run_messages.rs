@@ -1,7 +1,7 @@
 //! Tells the leader about each run: its start, the items that are gone, and its result.
 //!
 //! These messages are in no journal, and the wait for the broker has a limit. Instead, every complete run lists all
-//! items that are known as gone, so the next one makes up for a crash, a lost queue or a leader of an earlier release.
+//! items that are known as gone, so the next one makes up for a crash or a lost queue.
 //! An item that is back by then is covered by [`PendingRemovals`].
 
 use std::time::Duration;

@@ -37,7 +37,7 @@ const ADVICE: &str =
 #[derive(Deserialize)]
 struct LeaderStatus {
     node: u16,
-    /// Earlier releases have none.
+    /// None if the leader cannot read its database.
     pulse: Option<String>,
 }
 

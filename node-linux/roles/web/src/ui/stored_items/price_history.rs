@@ -59,7 +59,7 @@ pub(super) fn steps(
     let offered = |at_ms, price| PriceStep { at_ms, price, kind: StepKind::Offered, is_doubted: false };
     let gone = |at_ms| PriceStep { at_ms, price: None, kind: StepKind::Gone, is_doubted: false };
 
-    // Retention may have deleted all changes, and a leader of an earlier release records none.
+    // Retention may have deleted all changes, and the first releases have recorded none.
     let mut steps = Vec::new();
     steps.extend(row.gone_at_ms.map(gone));
     let mut present = Some(offered(row.stored.item.scraped_at_ms, present));
