@@ -1,7 +1,7 @@
 //! Moves dead letters from the server of the queue to the database.
 //!
-//! They come from scrapers and from the server itself, or an earlier release has left them there. Each letter is delivered
-//! once: it is taken only while the database commits, and held until it is stored.
+//! They come from scrapers and from the server itself, or an earlier release has left them there. Each letter is
+//! delivered once: it is taken only while the database commits, and held until it is stored.
 
 use std::time::Duration;
 
