@@ -4,11 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::{Definition, Kind, State};
-use crate::{
-    health::Condition,
-    lease::RunProgress,
-    run::RunResult,
-};
+use crate::{health::Condition, lease::RunProgress, run::RunResult};
 
 /// A site, a feed or a rule.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]

@@ -19,7 +19,7 @@ use symphony_prices::lists::{FeedMemory, ListColumn, ListReading};
 use self::number_columns::NumberSurvey;
 pub(crate) use self::number_columns::SeparatorEvidence;
 use super::{
-    currency_choice, released_headings,
+    currency_choice,
     dates::DateColumns,
     export_time::ExportTimes,
     headings::Headings,
@@ -27,6 +27,7 @@ use super::{
     key::{self, Key, Roles},
     lines::{self, Section},
     price_choice::{self, PriceChoice},
+    released_headings,
     roles::{letter, role_of},
     sample::Sample,
     stock_choice,
@@ -336,7 +337,8 @@ impl Layout {
             let was_text = match role {
                 _ if settings.columns.contains_key(role) => false,
                 ColumnRole::Price => {
-                    released.is_some() && released_headings::released_price(&headings.row).is_some_and(|it| it != *column)
+                    released.is_some()
+                        && released_headings::released_price(&headings.row).is_some_and(|it| it != *column)
                 }
                 _ if role_of(headings.text(*column)).is_none() => true,
                 _ => released.as_ref().is_some_and(|columns| !columns.contains(column)),

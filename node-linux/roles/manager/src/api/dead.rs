@@ -43,9 +43,18 @@ pub(crate) fn routes() -> Routes<DeadEntries> {
     let list = |operation: Operation| operation.needs_token().query::<Limit>();
 
     Routes::new()
-        .route(list(Operation::get::<DeadList<DeadLetterInfo>>("/v1/dead-letters", "List messages that were given up")), list_letters)
-        .route(list(Operation::get::<DeadList<DeadMail>>("/v1/dead-mails", "List mails that were given up")), list_mails)
-        .route(list(Operation::get::<DeadList<DeadFile>>("/v1/dead-files", "List files that were given up")), list_files)
+        .route(
+            list(Operation::get::<DeadList<DeadLetterInfo>>("/v1/dead-letters", "List messages that were given up")),
+            list_letters,
+        )
+        .route(
+            list(Operation::get::<DeadList<DeadMail>>("/v1/dead-mails", "List mails that were given up")),
+            list_mails,
+        )
+        .route(
+            list(Operation::get::<DeadList<DeadFile>>("/v1/dead-files", "List files that were given up")),
+            list_files,
+        )
         .route(
             Operation::get::<DeadLetterInfo>("/v1/dead-letter", "Get a dead letter with its body")
                 .needs_token()
@@ -62,7 +71,10 @@ pub(crate) fn routes() -> Routes<DeadEntries> {
 
 type JsonResult<T> = Result<Json<T>, Problem>;
 
-async fn list_letters(State(dead): State<DeadEntries>, Query(limit): Query<Limit>) -> JsonResult<DeadList<DeadLetterInfo>> {
+async fn list_letters(
+    State(dead): State<DeadEntries>,
+    Query(limit): Query<Limit>,
+) -> JsonResult<DeadList<DeadLetterInfo>> {
     Ok(Json(dead.letters.list(limit.get()?).await.map_err(unavailable)?))
 }
 

@@ -85,7 +85,8 @@ mod tests {
 
         /// Stores items without their derived columns, as release 0.1 did.
         async fn insert_old_items(&mut self, ids: Range<u32>) {
-            let rows: Vec<_> = ids.map(|id| format!("('{id}', 'shop', '', 'Lamp', '{{}}', '', 1, 1, 1, 1, 1)")).collect();
+            let rows: Vec<_> =
+                ids.map(|id| format!("('{id}', 'shop', '', 'Lamp', '{{}}', '', 1, 1, 1, 1, 1)")).collect();
             let script = format!(
                 "BEGIN;
                 INSERT INTO token (term, holder) SELECT term, holder FROM fence;
