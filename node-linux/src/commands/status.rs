@@ -346,7 +346,7 @@ mod tests {
     /// Returns the status of three nodes whose database is down.
     fn without_database() -> StatusReport {
         let alarm = format!("database: {CAUSE}");
-        let member = |id: u16| json!({"id": id, "kind": "voter", "priority": 0, "state": "follower", "paused": false, "alarms": [alarm]});
+        let member = |id: u16| json!({"id": id, "kind": "voter", "priority": 0, "state": "follower", "paused": false, "reluctant": false, "alarms": [alarm]});
         let cluster = json!({"node": 1, "at_ms": 0, "term": 1, "members": [member(1), member(2), member(3)]});
         StatusReport {
             cluster: serde_json::from_value(cluster).unwrap(),

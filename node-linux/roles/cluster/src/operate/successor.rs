@@ -152,6 +152,7 @@ mod tests {
         let report = json!({
             "id": 2, "version": "", "state": "follower", "reason": "", "term": 1, "accepts_writes": false,
             "paused": false, "alarms": [], "contacts": [], "tenures": [], "program": program,
+            "alarm_details": [], "stray_addresses": [], "reluctant": false, "election_timeout_ms": 250,
         });
         serde_json::from_value(report).unwrap()
     }
