@@ -18,7 +18,7 @@ def main() -> None:
     copy_libraries()
 
     lock_least_versions(COPY)
-    check(COPY, "--package=symphony-raft", "--package=symphony-core", "--all-features")
+    check(COPY, "--package=symphony-raft", "--all-features")
     check(COPY, "--package=symphony-adapters", "--no-default-features", "--features=udp")
     check(COPY, "--workspace")
 

@@ -30,6 +30,19 @@ fn a_state_keeps_term_vote_and_incarnations_and_takes_the_members_from_the_confi
 }
 
 #[test]
+fn a_state_has_numbers_of_variable_width_and_no_further_bytes() {
+    let bytes = [1, 2, 3, 4, 5, 6, 7, 8, 3, 0xAC, 2, 1, 0xC8, 1, 0, 1, 2, 9, 9, 9, 9, 9, 9, 9, 9, 4, 0x80, 1];
+    let incarnation = Incarnation { salt: [9; 8], boot: Boot(4), session: Session(128) };
+
+    let state = State::decode_format_1(&bytes).unwrap();
+    assert_eq!((state.salt(), state.boot(), state.is_retired()), ([1, 2, 3, 4, 5, 6, 7, 8], Boot(3), false));
+    assert_eq!((state.term(), state.vote()), (Term(300), Some(NodeId(200))));
+    assert_eq!(state.peers(), [KnownPeer { id: NodeId(2), incarnation }]);
+
+    assert_eq!(State::decode_format_1(&[&bytes[..], &[0]].concat()), Err(StateError::Corrupt));
+}
+
+#[test]
 fn a_cut_state_is_damaged_and_one_of_a_later_format_is_unknown() {
     for length in 0..STATE.len() {
         assert_eq!(State::decode_format_1(&STATE[..length]), Err(StateError::Corrupt), "{length}");

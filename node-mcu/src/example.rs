@@ -32,10 +32,6 @@ pub const WIFI: Timing = Timing {
     clock_drift_max_percent: 1,
 };
 
-/// A locally administered Ethernet address, for boards that have none of their own.
-#[deprecated(since = "0.2.0", note = "it is the same on all boards: use `Settings::hardware_address`")]
-pub const HARDWARE_ADDRESS: [u8; 6] = [0x02, 0, 0, 0, ID.to_be_bytes()[0], ID.to_be_bytes()[1]];
-
 /// The id of the key, and its 64 hexadecimal digits, as in the servers' key file.
 const KEY_ID: u8 = 1;
 const SECRET: Option<&str> = option_env!("BOARD_KEY");

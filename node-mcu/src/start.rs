@@ -1,7 +1,5 @@
 //! Runs a node on a network stack of its own.
 
-#![allow(deprecated, reason = "the derived `Format` names a deprecated variant")]
-
 use core::{convert::Infallible, net::SocketAddrV4};
 
 use embassy_futures::join::join;
@@ -82,9 +80,6 @@ pub enum StartError {
     Config(ConfigError),
     /// The port cannot be bound.
     Port(BindError),
-    /// There are more peers than room for them.
-    #[deprecated(since = "0.2.0", note = "it is never returned: see `StartError::Config`")]
-    TooManyPeers,
     /// A key, or the salt of a new node, is all 0xff, like erased flash.
     Erased,
 }

@@ -23,9 +23,6 @@ use crate::{
     ring::{Contents, Ring},
 };
 
-/// The number of states in a page of 1 KiB with words of 4 bytes, in a cluster of five that shares no value.
-pub const SAVES_PER_PAGE: usize = 1024 / (HEADER_SIZE + PersistentState::<4>::SIZE_MAX).next_multiple_of(4);
-
 /// The erasures of a page, unless the program states them. Few chips are rated for less.
 pub(crate) const ERASURES_ASSUMED: u32 = 10_000;
 

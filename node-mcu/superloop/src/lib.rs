@@ -28,9 +28,6 @@ pub const VALUE_MAX: usize = if cfg!(feature = "long-value") { 64 } else { 4 };
 /// The node of a board.
 pub type PumpNode = SupervisedNode<PEERS_MAX, VALUE_MAX>;
 
-#[doc(hidden)]
-pub use PumpNode as Node;
-
 /// The longest time between two steps of the control loop.
 const STEP: Duration = Duration::from_millis(50);
 
