@@ -38,11 +38,6 @@ pub enum Alarm {
         /// The peer.
         peer: NodeId,
     },
-    /// This peer runs release 0.0, whose messages later releases cannot read. They are ignored.
-    PeerTooOld {
-        /// The peer.
-        peer: NodeId,
-    },
     /// A node has this cluster's key, but another past, and is ignored. Either it is no peer and has another
     /// [`crate::Document::origin`], like a member from before a recovery, whose cluster may have a leader too. Or it
     /// remembers another state of this node, like a machine of an earlier founding.
@@ -149,10 +144,7 @@ impl Alarm {
     /// Returns whether this alarm says that the messages of a peer are ignored.
     pub(crate) fn ignores(self, id: NodeId) -> bool {
         match self {
-            Self::Impostor { peer }
-            | Self::PeerRolledBack { peer }
-            | Self::MembersDiffer { peer }
-            | Self::PeerTooOld { peer } => peer == id,
+            Self::Impostor { peer } | Self::PeerRolledBack { peer } | Self::MembersDiffer { peer } => peer == id,
             _ => false,
         }
     }
@@ -233,12 +225,6 @@ impl core::fmt::Display for Alarm {
                 "node {} is ignored: it was first started with other members, kinds or priorities than this \
                  node, or only one of the two took part in a recovery; delete the state of the wrong one, then \
                  correct its list or let it join",
-                peer.0
-            ),
-            Self::PeerTooOld { peer } => write!(
-                f,
-                "node {} runs release 0.0, which cannot talk to later ones; stop all nodes, upgrade them, keep their \
-                 state files, and start all",
                 peer.0
             ),
             Self::OtherCluster { node } => write!(

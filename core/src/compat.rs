@@ -1,4 +1,4 @@
-//! Reads the state of release 0.0, and recognises its nodes.
+//! Reads the state of release 0.0.
 
 mod support;
 
@@ -7,7 +7,6 @@ use serde::Deserialize;
 
 use crate::{
     document::Document,
-    encoding::fnv1a,
     error::StateError,
     promise::Promise,
     state::{KnownPeer, PersistentState, checked_body},
@@ -57,15 +56,4 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
         let (peers, document) = (peers.collect(), Document::new());
         Ok(Self { salt, boot, term, vote, retired, peers, document, promise: Promise::UNKNOWN })
     }
-}
-
-/// Returns the digest that a node of release 0.0 with these members puts into its handshakes: the sum of the FNV-1a
-/// hashes of each member's id and kind.
-pub(crate) fn members_digest<const PEERS_MAX: usize, const VALUE_MAX: usize>(
-    document: &Document<PEERS_MAX, VALUE_MAX>,
-) -> u32 {
-    document.members().fold(0, |sum: u32, member| {
-        let [low, high] = member.id.0.to_le_bytes();
-        sum.wrapping_add(fnv1a([low, high, member.kind as u8].iter()))
-    })
 }

@@ -1,13 +1,8 @@
-//! States and nodes of release 0.0.
+//! States of release 0.0.
 
-use crate::common::{
-    Host, START, State, config,
-    peer::{Peer, acquainted_host, acquainted_state, known},
-    voters,
-};
-use symphony_raft::{
-    Alarm, Boot, DocumentVersion, Incarnation, KnownPeer, NodeId, Session, StateError, Term, Timing, secure::Handshake,
-};
+use symphony_raft::{Boot, DocumentVersion, Incarnation, KnownPeer, NodeId, Session, StateError, Term, Timing};
+
+use crate::common::{Host, START, State, config, peer::acquainted_state, voters};
 
 /// Salt, boot 3, term 300, a vote for node 2, not retired, and two peers, each with id, salt, boot and session.
 const STATE: &[u8] = b"own salt\x03\xac\x02\x01\x02\x00\x02\x03salt of3\x05\x81\x01\x02salt of2\x04\x07";
@@ -52,17 +47,4 @@ fn a_cut_state_is_damaged_and_one_of_a_later_format_is_unknown() {
     later[0] += 1;
     assert!(State::is_of_later_format(&later));
     assert_eq!(State::decode_format_1(&later), Err(StateError::UnknownFormat));
-}
-
-#[test]
-fn a_node_is_refused_with_an_alarm_of_its_own_until_it_is_upgraded() {
-    let mut host = acquainted_host();
-    let mut two = Peer::new(2).run(2, 7);
-    host.receive(&two.request()).unwrap();
-    // What that release computes for the voters 1, 2 and 3.
-    two.answer(&mut host, &Handshake { members_digest: 0x5DE0_4DBB, ..Handshake::default() }).unwrap();
-    assert_eq!(host.take_alarms(), [Alarm::PeerTooOld { peer: two.id }]);
-    assert_ne!(known(&host, &two), two.incarnation);
-    Peer::new(2).run(3, 8).meet(&mut host);
-    assert_eq!(host.node.alarms().count(), 0);
 }

@@ -193,7 +193,6 @@ fn every_reason_and_every_alarm_has_a_text_of_its_own() {
         Alarm::Impostor { peer },
         Alarm::PeerRolledBack { peer },
         Alarm::MembersDiffer { peer },
-        Alarm::PeerTooOld { peer },
         Alarm::Retired(Retirement::IdTaken { by }),
         Alarm::Retired(Retirement::RolledBack { by }),
         Alarm::Retired(Retirement::Exhausted),

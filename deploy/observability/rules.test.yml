@@ -95,7 +95,6 @@ tests:
       - { series: 'symphony_alarm{node="1", kind="retired"}', values: 0 1x200 }
       - { series: 'symphony_alarm{node="2", kind="impostor"}', values: 0 1x200 }
       - { series: 'symphony_alarm{node="3", kind="members_differ"}', values: 0 1x200 }
-      - { series: 'symphony_alarm{node="3", kind="peer_too_old"}', values: 0 1x200 }
       - { series: 'symphony_alarm{node="2", kind="clock_went_back"}', values: 0 1x200 }
       - { series: 'symphony_alarm{node="3", kind="work_failed"}', values: 0 1x200 }
       - { series: 'symphony_member_silent{node="1"}', values: 0 1x200 }
@@ -157,12 +156,6 @@ tests:
           - exp_labels: { severity: warning, node: "3", kind: members_differ }
             exp_annotations:
               summary: "Node 3 ignores a peer that began with other members, or is from before a recovery."
-      - eval_time: 1m
-        alertname: PeerTooOld
-        exp_alerts:
-          - exp_labels: { severity: warning, node: "3", kind: peer_too_old }
-            exp_annotations:
-              summary: "Node 3 ignores a peer of release 0.0. Stop all, upgrade, keep the state files."
       - eval_time: 30s
         alertname: RecordUnsaved
         exp_alerts:

@@ -70,7 +70,7 @@ groups:
         annotations: { summary: "Node {{ $labels.node }} has retired: it needs a new id and a new state file." }
 
       - alert: IdentityAlarm
-        expr: symphony_alarm{kind!~"retired|members_differ|peer_too_old|clock_went_back|work_failed"} == 1
+        expr: symphony_alarm{kind!~"retired|members_differ|clock_went_back|work_failed"} == 1
         labels: { severity: critical }
         annotations: { summary: "Node {{ $labels.node }} is at odds with its cluster ({{ $labels.kind }}). Its log says why." }
 
@@ -103,11 +103,6 @@ groups:
         expr: symphony_alarm{kind="members_differ"} == 1
         labels: { severity: warning }
         annotations: { summary: "Node {{ $labels.node }} ignores a peer that began with other members, or is from before a recovery." }
-
-      - alert: PeerTooOld
-        expr: symphony_alarm{kind="peer_too_old"} == 1
-        labels: { severity: warning }
-        annotations: { summary: "Node {{ $labels.node }} ignores a peer of release 0.0. Stop all, upgrade, keep the state files." }
 
       - alert: DatagramsRefused
         # Restarts and delays do not cause these reasons. They mean a wrong key or configuration, or an attack.

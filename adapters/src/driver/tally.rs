@@ -96,13 +96,12 @@ impl Drop for Tally {
 }
 
 /// The kinds of alarm, as labels of a metric.
-const ALARM_KINDS: [&str; 12] = [
+const ALARM_KINDS: [&str; 11] = [
     "retired",
     "clock_went_back",
     "impostor",
     "peer_rolled_back",
     "members_differ",
-    "peer_too_old",
     "other_cluster",
     "document_too_large",
     "removed",
@@ -118,7 +117,6 @@ const fn alarm_kind(alarm: Alarm) -> &'static str {
         Alarm::Impostor { .. } => "impostor",
         Alarm::PeerRolledBack { .. } => "peer_rolled_back",
         Alarm::MembersDiffer { .. } => "members_differ",
-        Alarm::PeerTooOld { .. } => "peer_too_old",
         Alarm::OtherCluster { .. } => "other_cluster",
         Alarm::DocumentTooLarge { .. } => "document_too_large",
         Alarm::Removed => "removed",

@@ -60,7 +60,6 @@ pub(super) struct Connection {
     pub(super) impostor: AlarmState,
     pub(super) rolled_back: AlarmState,
     pub(super) members_differ: AlarmState,
-    pub(super) too_old: AlarmState,
 }
 
 impl Connection {
@@ -85,7 +84,6 @@ impl Connection {
             impostor: AlarmState::Clear,
             rolled_back: AlarmState::Clear,
             members_differ: AlarmState::Clear,
-            too_old: AlarmState::Clear,
         }
     }
 
@@ -214,12 +212,11 @@ impl Connection {
     }
 
     /// Returns the state of every alarm about this peer.
-    pub(super) fn alarms_mut(&mut self, peer: NodeId) -> [(&mut AlarmState, Alarm); 4] {
+    pub(super) fn alarms_mut(&mut self, peer: NodeId) -> [(&mut AlarmState, Alarm); 3] {
         [
             (&mut self.impostor, Alarm::Impostor { peer }),
             (&mut self.rolled_back, Alarm::PeerRolledBack { peer }),
             (&mut self.members_differ, Alarm::MembersDiffer { peer }),
-            (&mut self.too_old, Alarm::PeerTooOld { peer }),
         ]
     }
 
@@ -229,7 +226,6 @@ impl Connection {
             (self.impostor, Alarm::Impostor { peer }),
             (self.rolled_back, Alarm::PeerRolledBack { peer }),
             (self.members_differ, Alarm::MembersDiffer { peer }),
-            (self.too_old, Alarm::PeerTooOld { peer }),
         ];
         alarms.into_iter().filter_map(|(state, alarm)| state.exists().then_some(alarm))
     }

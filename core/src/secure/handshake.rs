@@ -9,7 +9,6 @@ use super::{
 };
 use crate::{
     capacity::Capacity,
-    compat,
     config::Settings,
     document::DocumentVersion,
     quorum::VoterSet,
@@ -141,10 +140,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Connections<PEERS_MAX, VALU
         }
         let own_origin = local.state.document.origin;
         let is_other_cluster = own_origin != 0 && own_origin != reply.origin;
-        // Nodes of release 0.0 compute the origin of the same members in another way.
-        let is_too_old = is_other_cluster && reply.origin == compat::members_digest(&local.state.document);
-        connection.too_old.set(is_too_old);
-        connection.members_differ.set(is_other_cluster && !is_too_old);
+        connection.members_differ.set(is_other_cluster);
         if is_other_cluster {
             // Two groups that began with different members could each elect a leader.
             return HandshakeResult::Refused;

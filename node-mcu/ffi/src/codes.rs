@@ -74,7 +74,7 @@ pub enum sy_alarm_kind {
     SY_ALARM_MEMBERS_DIFFER = 107,
     /// This node has retired and needs a new id: it was started with the state of another node.
     SY_ALARM_RETIRED_OTHER_ID = 108,
-    /// A peer runs release 0.0, and is ignored. Stop all nodes, upgrade them, keep their states, and start all.
+    /// No node raises this alarm. A peer of release 0.0 causes SY_ALARM_MEMBERS_DIFFER.
     SY_ALARM_PEER_TOO_OLD = 109,
     /// A node with the same key is probably from before a recovery or a new founding. Erase its state, and let it join.
     SY_ALARM_OTHER_CLUSTER = 110,

@@ -155,7 +155,6 @@ impl From<Alarm> for sy_alarm {
             Alarm::Impostor { peer } => (SY_ALARM_IMPOSTOR, Some(peer)),
             Alarm::PeerRolledBack { peer } => (SY_ALARM_PEER_ROLLED_BACK, Some(peer)),
             Alarm::MembersDiffer { peer } => (SY_ALARM_MEMBERS_DIFFER, Some(peer)),
-            Alarm::PeerTooOld { peer } => (SY_ALARM_PEER_TOO_OLD, Some(peer)),
             Alarm::OtherCluster { node } => (SY_ALARM_OTHER_CLUSTER, Some(node)),
             Alarm::DocumentTooLarge { peer } => (SY_ALARM_DOCUMENT_TOO_LARGE, Some(peer)),
             Alarm::Removed => (SY_ALARM_REMOVED, None),
