@@ -198,7 +198,6 @@ extern crate std;
 
 mod alarm;
 mod capacity;
-mod compat;
 mod config;
 mod document;
 mod election;

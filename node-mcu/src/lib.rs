@@ -14,7 +14,6 @@
 mod board;
 mod button;
 mod capacity;
-mod compat;
 mod console;
 pub mod driver;
 pub mod example;

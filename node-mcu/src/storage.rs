@@ -9,6 +9,8 @@
 //!
 //! `docs/boards.md` in the repository says how long the flash lasts.
 
+mod sequential_map;
+
 use embedded_storage_async::nor_flash::NorFlash;
 use symphony_raft::{
     PersistentState,
@@ -18,7 +20,6 @@ use symphony_raft::{
 
 use crate::{
     capacity::{PEERS_MAX, State, VALUE_MAX},
-    compat::map,
     pages::Buffer,
     ring::{Contents, Ring},
 };
@@ -68,9 +69,9 @@ impl<F: NorFlash> Storage<F> {
     /// [`StorageError`]: the node must not start.
     pub async fn load(&mut self) -> Result<Option<PersistentState<PEERS_MAX, VALUE_MAX>>, StorageError<F::Error>> {
         let mut buffer = Buffer::new();
-        // Releases 0.0 and 0.1 have another format, which `map` reads. What a torn first save of theirs has left is no
-        // foreign data.
-        let own_until = map::end_of_torn_first_save(&mut self.ring.pages, &mut buffer).await?;
+        // Releases 0.0 and 0.1 have another format, which `sequential_map` reads. What a torn first save of theirs has
+        // left is no foreign data.
+        let own_until = sequential_map::end_of_torn_first_save(&mut self.ring.pages, &mut buffer).await?;
         let cursor = match self.ring.scan(&mut buffer.0, own_until, decode).await? {
             Contents { latest: None, cursor } => cursor,
             Contents { latest, cursor } => {
@@ -80,7 +81,7 @@ impl<F: NorFlash> Storage<F> {
         };
 
         // The ring has no record, so look for a state in the earlier format.
-        if let Some((page, state)) = map::latest(&mut self.ring.pages, &mut buffer).await? {
+        if let Some((page, state)) = sequential_map::latest(&mut self.ring.pages, &mut buffer).await? {
             self.ring.cursor = Some(Cursor::after(self.ring.pages.layout, page));
             return Ok(Some(state));
         }

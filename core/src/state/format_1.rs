@@ -1,7 +1,5 @@
 //! Reads the state of release 0.0.
 
-mod support;
-
 use heapless::Vec;
 use serde::Deserialize;
 
