@@ -1,7 +1,6 @@
 //! The state that a node must keep across restarts (thesis, section 3.8).
 
 mod format_1;
-mod format_1_config;
 
 use heapless::Vec;
 use serde::{Deserialize, Serialize};
