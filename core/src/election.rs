@@ -24,8 +24,6 @@
 //! campaign (`succession`), leases that a hand-over waits for (`exclusive`), promises from before a restart
 //! (`earlier_promise`), members that are too small for a document (`room`), and a preferred peer that keeps resetting
 //! (`resets`).
-//!
-//! A condition such as `self.rules().ranked_succession` is always true in a running node: see [`Rules`].
 
 mod candidate;
 mod document;
@@ -41,7 +39,6 @@ mod peer;
 mod recorded;
 mod resets;
 mod room;
-mod rules;
 mod saving;
 #[cfg(feature = "messages")]
 mod snapshot;
@@ -75,7 +72,6 @@ pub(crate) use outgoing::Outgoing;
 use peer::{Peer, Pending};
 pub(crate) use resets::ATTEMPT_TIME_MAX;
 use resets::Resets;
-use rules::Rules;
 #[cfg(feature = "messages")]
 pub use snapshot::{FullSnapshot, PeerSnapshot, RoleSnapshot, Snapshot};
 use succession::Turn;
@@ -128,8 +124,6 @@ pub struct Election<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
     reported: Reported,
     rng: Rng,
     stats: Stats,
-    #[cfg(feature = "record")]
-    rules: Rules,
 }
 
 /// The role of a node, with the state that only this role has.
@@ -206,8 +200,6 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             reported,
             rng,
             stats,
-            #[cfg(feature = "record")]
-            rules: Rules::ALL,
         };
         election.update_peers();
         election
@@ -428,14 +420,6 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     pub(crate) fn advance(&mut self, now: Instant) -> Instant {
         self.now = self.now.max(now);
         self.now
-    }
-
-    #[cfg_attr(not(feature = "record"), expect(clippy::unused_self, reason = "nothing is replayed"))]
-    const fn rules(&self) -> Rules {
-        #[cfg(feature = "record")]
-        return self.rules;
-        #[cfg(not(feature = "record"))]
-        Rules::ALL
     }
 
     const fn leadership(&self) -> Option<&Leadership> {

@@ -5,10 +5,10 @@
 //!
 //! A recording is a copy of the election and its checksum, followed by entries. An entry has a time, an [`Input`], and
 //! a checksum of the result. All of it is encoded with postcard. It begins with the text `symphony recording ` and the
-//! number of its format in one byte: see [`format_of`]. Format 1 has no such mark. A recording of an earlier format is
-//! replayed by the rules of the release that wrote it: format 1 is of release 0.1, format 2 of release 0.2, and format
-//! 3 of release 0.2.1. Format 4 is of release 0.2.2, format 5 of releases 0.2.3 and 0.2.4, and format 6 of release
-//! 0.2.5.
+//! number of its format in one byte: see [`format_of`]. Format 1 has no such mark.
+//!
+//! Every format is replayed by the rules of this version. If the recorded node had other rules, the replay ends with
+//! [`ReplayError::Differs`] at the first decision that they change.
 
 mod replay;
 

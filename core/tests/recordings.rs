@@ -77,14 +77,14 @@ fn a_replay_follows_the_only_voter_while_it_gets_a_second_one() {
     assert_eq!(replay(cluster.node(leader).recording()).err(), None);
 }
 
-/// The recorded leader removes itself and lengthens the value in one change, which later releases refuse.
+/// The recorded leader removes itself and lengthens the value in one change, which today's rules refuse.
 #[test]
-fn a_recording_of_format_3_replays_by_its_own_rules() {
+fn an_earlier_recording_replays_up_to_the_first_decision_that_differs() {
     let recording = include_bytes!("recording-0.2.1.bin");
     assert_eq!(format_of(recording), 3);
 
-    let steps = replay(recording).unwrap();
-    assert!(steps.iter().any(|step| matches!(step.event, Some(Event::Committed { .. }))));
+    let results: Vec<_> = Replay::<6, VALUE_MAX>::new(recording).unwrap().collect();
+    assert!(matches!(results.last(), Some(Err(ReplayError::Differs { .. }))), "{results:?}");
 }
 
 #[test]

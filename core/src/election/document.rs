@@ -108,8 +108,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// committed predecessor if it has the same voters, because it has the same majorities.
     fn shrinks_stuck_document(&self, next: &Document<PEERS_MAX, VALUE_MAX>) -> bool {
         let stuck = self.document();
-        self.rules().shrinks_stuck_documents
-            && stuck.version.term == self.term()
+        stuck.version.term == self.term()
             && self.is_confirmation_overdue()
             && (next.members().count(), next.value.len()) < (stuck.members().count(), stuck.value.len())
     }
@@ -166,7 +165,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// Stores a document under this leader's term and sends it to the peers.
     fn publish(&mut self, mut document: Document<PEERS_MAX, VALUE_MAX>) {
         let grows = document.outgrows(self.document());
-        let leaves_one_vote = self.rules().joiners_answer_only_voter && self.quorum > 1 && document.votes() == 1;
+        let leaves_one_vote = self.quorum > 1 && document.votes() == 1;
         document.version.term = self.term();
         if let Some(leadership) = self.leadership_mut() {
             leadership.document_age = 0;
@@ -193,8 +192,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     pub(super) fn withholds_document_from(&self, peer: usize) -> bool {
         let version = self.document().version;
         let is_removed = |peer: &Peer| peer.member.kind == MemberKind::NonMember && self.committed <= peer.document;
-        self.rules().withholds_removals
-            && matches!(self.role, RoleState::Leader(_))
+        matches!(self.role, RoleState::Leader(_))
             && (version.term == self.term() && version != self.committed)
             && self.peers.get(peer).is_some_and(is_removed)
             && self.answering_voters(self.document()) < self.quorum
@@ -203,7 +201,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// Returns whether a peer has shown in the last `time` that it has this leader's document, or catches up.
     pub(super) fn has_kept_up(&self, peer: &Peer, time: Duration) -> bool {
         let lag = self.settings.timing.heartbeat_interval * peer.lag.into();
-        self.rules().tolerates_lag && peer.lag < u16::MAX && lag < time
+        peer.lag < u16::MAX && lag < time
     }
 
     /// Counts the age of this leader's document and the lag of its peers. Instants would make a
@@ -225,7 +223,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             && !peer.has_document
         {
             peer.has_document = true;
-            if self.successor() == Some(from.member.id) && self.rules().successor_needs_document {
+            if self.successor() == Some(from.member.id) {
                 // The request to the successor has waited for this confirmation.
                 self.send_to(from.member.id, Pending::TimeoutNow);
             }
@@ -238,11 +236,9 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         let version = self.document().version;
         if self.committed != version && matches!(self.role, RoleState::Leader(_)) && self.is_committed() {
             self.committed = version;
-            if self.rules().withholds_removals {
-                // Removed members may learn of it now: see `withholds_document_from`.
-                let removed = self.peers.iter_mut().filter(|peer| peer.member.kind == MemberKind::NonMember);
-                removed.for_each(|peer| peer.send(Pending::Document));
-            }
+            // Removed members may learn of it now: see `withholds_document_from`.
+            let removed = self.peers.iter_mut().filter(|peer| peer.member.kind == MemberKind::NonMember);
+            removed.for_each(|peer| peer.send(Pending::Document));
             self.complete_changes();
         }
     }
@@ -265,16 +261,12 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     pub(super) fn complete_changes(&mut self) {
         // The only voter must skip boots before it shares the vote (see `Node::must_skip_boots_for`), and does that only
         // while it leads. So if another node has the only vote, this leader gives no joiner a vote.
-        let leaves_it_to_successor = self.rules().only_voter_shares_vote && self.quorum == 1 && !self.has_only_vote();
+        let leaves_it_to_successor = self.quorum == 1 && !self.has_only_vote();
         for index in 0..self.peers.len() {
             let Some(peer @ &Peer { member, .. }) = self.peers.get(index) else { break };
             let kind = member.kind.joined();
             // A joiner that has stopped answering would count against the majority.
-            let keeps_up = if self.rules().tolerates_lag {
-                self.has_kept_up(peer, self.settings.timing.heartbeat_interval * 2)
-            } else {
-                peer.has_document
-            };
+            let keeps_up = self.has_kept_up(peer, self.settings.timing.heartbeat_interval * 2);
             // The lease may depend on the joiner from now on, so it must have given its promise.
             if kind != member.kind && keeps_up && peer.promised_until > self.now && !leaves_it_to_successor {
                 let _ = self.propose(Some(Member { kind, ..member }), None, VoterSet::EMPTY);

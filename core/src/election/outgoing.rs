@@ -63,7 +63,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             }
             (Pending::TimeoutNow, _) if self.successor() == Some(peer.member.id) => {
                 // Voters would refuse a candidate without the latest document (thesis, section 3.10).
-                if !peer.has_document && self.rules().successor_needs_document {
+                if !peer.has_document {
                     return None;
                 }
                 Body::TimeoutNow { echo }

@@ -1,4 +1,4 @@
-//! An election at the start of a recording: its layout in each format, and the [`Rules`] by which that is replayed.
+//! An election at the start of a recording: its layout in each format.
 //!
 //! Postcard encodes fields by their order. So no struct of this file may change, nor a type that it contains, such as
 //! `Peer`, `Settings` or `Stats`. The fields of [`Election`] itself may.
@@ -7,7 +7,7 @@ use heapless::Vec;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Election, Exclusive, LastHeartbeat, Leadership, Peer, Preference, Reported, Resets, RoleState, Rounds, Rules, Turn,
+    Election, Exclusive, LastHeartbeat, Leadership, Peer, Preference, Reported, Resets, RoleState, Rounds, Turn,
     exclusive::WaitingTransfer,
 };
 use crate::{
@@ -21,24 +21,6 @@ use crate::{
     time::{Instant, Timer},
     types::{NodeId, Term},
 };
-
-impl Rules {
-    /// Returns the rules of the nodes that wrote recordings of this format.
-    const fn for_format(format: u8) -> Self {
-        Self {
-            ranked_succession: format >= 2,
-            tolerates_lag: format >= 2,
-            successor_needs_document: format >= 2,
-            shrinks_stuck_documents: format >= 2,
-            withholds_removals: format >= 2,
-            leaves_to_any_voter: format >= 3,
-            checks_room: format >= 4,
-            waits_after_resets: format >= 6,
-            joiners_answer_only_voter: format >= 6,
-            only_voter_shares_vote: format >= 7,
-        }
-    }
-}
 
 impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_MAX> {
     /// Returns what begins a recording of the present format.
@@ -61,7 +43,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         } else {
             postcard::take_from_bytes(bytes)?
         };
-        let mut election = Self { rules: Rules::for_format(format), ..layout.into() };
+        let mut election = Self::from(layout);
 
         if format >= 3 {
             let added: SinceFormat3<PEERS_MAX>;
@@ -322,7 +304,6 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> From<Layout<PEERS_MAX, VALU
             reported: layout.reported,
             rng: layout.rng,
             stats: layout.stats,
-            rules: Rules::ALL,
         }
     }
 }

@@ -23,7 +23,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         next: &Document<PEERS_MAX, VALUE_MAX>,
         declared: VoterSet,
     ) -> Result<(), ChangeError> {
-        if next.own.kind == MemberKind::Voter || !self.rules().checks_room {
+        if next.own.kind == MemberKind::Voter {
             // This leader has room for the document, and can be elected with it.
             return Ok(());
         }

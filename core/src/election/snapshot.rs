@@ -187,8 +187,6 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
             reported: _,
             rng: _,
             stats: _,
-            #[cfg(feature = "record")]
-                rules: _,
         } = self;
         let Leadership { elected_at: _, successor: _, quorum_timer, document_age, waiting_transfer, transfer_timer } =
             self.leadership().copied().unwrap_or(Leadership::new(self.now));

@@ -28,7 +28,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// heartbeat interval for each voter that ranks higher, up to the longest timeout.
     pub(super) fn ranked_timeout(&mut self, leader: NodeId) -> Duration {
         let own = self.document().own;
-        if own.kind != MemberKind::Voter || !self.rules().ranked_succession {
+        if own.kind != MemberKind::Voter {
             // A witness has no rank, because it never campaigns.
             return self.draw_election_timeout();
         }
@@ -54,16 +54,15 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         let timing = self.settings.timing;
         let is_first_round =
             self.leader_heard_ago().is_some_and(|ago| ago < timing.election_timeout_max + timing.heartbeat_interval);
-        let is_ranked_round = is_first_round && self.rules().ranked_succession;
         // The peer's storage is probably as slow as this one. If a save takes longer than a heartbeat interval, ranked
         // timers would otherwise make one candidate after the other.
-        let save_time = if is_ranked_round { self.save_time() } else { Duration::ZERO };
+        let save_time = if is_first_round { self.save_time() } else { Duration::ZERO };
         let until = self.now + timing.heartbeat_interval + save_time;
 
         match self.role {
             RoleState::Follower => self.election_timer.put_off(until),
             // This node has missed the last heartbeat, so the two have timed out together. The higher rank goes on.
-            RoleState::PreCandidate { .. } if is_ranked_round && outranks(candidate, self.document().own) => {
+            RoleState::PreCandidate { .. } if is_first_round && outranks(candidate, self.document().own) => {
                 #[cfg(feature = "defmt")]
                 defmt::debug!("{}: giving way to {}", self.term(), candidate.id);
                 self.role = RoleState::Follower;
@@ -79,7 +78,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     /// voter may have got the last heartbeat a moment later than this node.
     pub(super) fn ask_again_after_protection(&mut self, ago: Duration) {
         let left = self.settings.timing.election_timeout_min - ago;
-        if left > Duration::ZERO && self.rules().ranked_succession {
+        if left > Duration::ZERO {
             self.heartbeat_timer.start(self.heartbeat_timer.deadline().min(self.now + left));
         }
     }

@@ -130,7 +130,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
     fn best_successor(&self, only: Option<NodeId>, healthy: Duration) -> Option<&Peer> {
         // A leader that is no longer a voter takes an unavailable peer if there is no other. A reluctant peer then
         // campaigns. A paused one does not, and the leader steps down when the transfer times out.
-        let must_go = self.document().own.kind != MemberKind::Voter && self.rules().leaves_to_any_voter;
+        let must_go = self.document().own.kind != MemberKind::Voter;
         let can_lead = |peer: &&Peer| {
             peer.member.kind == MemberKind::Voter
                 && (peer.available || must_go)
@@ -169,7 +169,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         let Peer { member, healthy_since, .. } = *peer;
         let resets = if self.preference.peer == Some(member.id) { self.preference.resets } else { Resets::default() };
         // A peer that keeps resetting is still better than a leader that cannot work.
-        let must_wait = self.rules().waits_after_resets && !is_reluctant && self.now - healthy_since < resets.wait();
+        let must_wait = !is_reluctant && self.now - healthy_since < resets.wait();
         if is_better(member) && !must_wait {
             self.preference.peer = Some(member.id);
             self.preference.resets = resets;

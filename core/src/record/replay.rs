@@ -54,7 +54,8 @@ pub struct Step<const PEERS_MAX: usize, const VALUE_MAX: usize = 0> {
 pub enum ReplayError {
     /// The recording is damaged, or has a later format: see [`format_of`].
     Unreadable,
-    /// The election has decided otherwise than the recorded one.
+    /// The election has decided otherwise than the recorded one. That is expected if another version has made the
+    /// recording, and its rules differ.
     Differs {
         /// The time on the node's clock.
         at: Instant,
@@ -144,7 +145,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Iterator for Replay<'_, PEE
 impl core::fmt::Display for ReplayError {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         f.write_str(match self {
-            Self::Unreadable => "the recording is damaged, or was made by another version",
+            Self::Unreadable => "the recording is damaged, or was made by a later version",
             Self::Differs { .. } => "the replay decides otherwise than the node did",
         })
     }
