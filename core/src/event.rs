@@ -1,7 +1,7 @@
 //! What a node tells the program, and what the program tells a node.
 
-#![cfg_attr(feature = "defmt", allow(deprecated, reason = "the derived `Format` names a deprecated variant"))]
-
+#[cfg(feature = "record")]
+use crate::record::RecordedCommand;
 use crate::{
     alarm::Alarm,
     config::Member,
@@ -49,6 +49,7 @@ pub enum Event {
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
 #[cfg_attr(feature = "record", derive(serde::Serialize, serde::Deserialize))]
+#[cfg_attr(feature = "record", serde(from = "RecordedCommand", into = "RecordedCommand"))]
 pub enum Command {
     /// Hand the leadership over to this peer, or to the best one. Only a leader accepts it.
     Transfer(Option<NodeId>),
@@ -63,9 +64,6 @@ pub enum Command {
     /// behaves as if it had received a message of that term, so a term still has at most one leader. No command
     /// decreases the term, and after the last term (2^64 - 1) there are no more elections.
     RaiseTerm(Term),
-    /// Has the effect of [`Self::Pause`].
-    #[deprecated(since = "0.2.0", note = "use `Command::Pause`")]
-    Resign,
     /// The program no longer uses the lease that it holds: see [`crate::Config::with_exclusive_leases`].
     ///
     /// [`Event::LeaseLost`] follows. If the node keeps the leadership, [`Event::LeaseAcquired`] begins a new lease.

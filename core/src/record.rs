@@ -10,6 +10,7 @@
 //! Every format is replayed by the rules of this version. If the recorded node had other rules, the replay ends with
 //! [`ReplayError::Differs`] at the first decision that they change.
 
+mod command;
 mod replay;
 
 use alloc::{boxed::Box, collections::BTreeMap, vec::Vec};
@@ -30,6 +31,7 @@ use crate::{
     time::{Duration, Instant},
     types::{Incarnation, NodeId, Role, Term},
 };
+pub(crate) use command::RecordedCommand;
 pub use replay::{Replay, ReplayError, Step};
 
 /// The format of the recordings that this version writes. It also replays earlier ones.

@@ -166,8 +166,7 @@ impl<const P: usize, const V: usize> Supervisor<P, V> {
         command: Command,
     ) -> Result<(), CommandError> {
         let command = match command {
-            #[expect(deprecated, reason = "programs of release 0.0 send it")]
-            Command::Pause | Command::Resign | Command::Resume => {
+            Command::Pause | Command::Resume => {
                 self.wants_pause = command != Command::Resume;
                 if command == Command::Resume {
                     // Somebody has repaired the node, and wants it to lead again.

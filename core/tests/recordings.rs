@@ -1,7 +1,7 @@
 //! A replay repeats the decisions of a node.
 
 use symphony_raft::{
-    Change, Command, Event, Member, MemberChange, NodeId,
+    Change, Command, Event, Member, MemberChange, NodeId, Term,
     record::{FORMAT, Input, Replay, ReplayError, Step, format_of},
 };
 
@@ -85,6 +85,27 @@ fn an_earlier_recording_replays_up_to_the_first_decision_that_differs() {
 
     let results: Vec<_> = Replay::<6, VALUE_MAX>::new(recording).unwrap().collect();
     assert!(matches!(results.last(), Some(Err(ReplayError::Differs { .. }))), "{results:?}");
+}
+
+#[test]
+fn commands_keep_their_numbers_in_recordings() {
+    let commands: [(&[u8], Command); 6] = [
+        (&[0, 0], Command::Transfer(None)),
+        (&[1], Command::Pause),
+        (&[2], Command::Resume),
+        (&[3, 9], Command::RaiseTerm(Term(9))),
+        (&[5], Command::ReleaseLease),
+        (&[6, 1], Command::SetReluctant(true)),
+    ];
+    for (bytes, command) in commands {
+        assert_eq!(postcard::from_bytes(bytes), Ok(command));
+        assert_eq!(postcard::to_slice(&command, &mut [0; 16]).unwrap(), bytes);
+    }
+}
+
+#[test]
+fn a_recorded_resignation_is_read_as_a_pause() {
+    assert_eq!(postcard::from_bytes(&[4]), Ok(Command::Pause));
 }
 
 #[test]

@@ -298,10 +298,6 @@ impl EventLoop {
     /// Carries out a request. The program may no longer wait for the answer.
     fn answer(&mut self, request: Request) {
         match request {
-            #[expect(deprecated, reason = "programs of release 0.0 send it")]
-            Request::Command { command: Command::Resign, answer } => {
-                self.answer(Request::Command { command: Command::Pause, answer });
-            }
             Request::Command { command: command @ (Command::Pause | Command::Resume), answer } => {
                 self.wanted = command;
                 if command == Command::Pause {

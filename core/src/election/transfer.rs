@@ -40,8 +40,7 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> Election<PEERS_MAX, VALUE_M
         match command {
             Command::Transfer(to) => self.transfer(to)?,
             Command::Resume => self.paused = false,
-            #[expect(deprecated, reason = "programs may still send it")]
-            Command::Pause | Command::Resign => self.pause(),
+            Command::Pause => self.pause(),
             Command::RaiseTerm(term) => self.raise_term(term),
             Command::ReleaseLease => self.release_hold(),
             Command::SetReluctant(is_reluctant) => {

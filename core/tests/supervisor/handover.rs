@@ -96,11 +96,3 @@ fn an_update_without_news_gives_the_node_no_command() {
     driver.supervisor.update(&mut driver.host.node, driver.host.now);
     assert_eq!(driver.host.node.recording().len(), length);
 }
-
-#[test]
-#[expect(deprecated, reason = "programs of release 0.0 send it")]
-fn resign_hands_over_as_a_pause_does() {
-    let mut world = World::working(&PAIR);
-    world.driver(1).command(Command::Resign);
-    world.await_worker(2, MOMENT);
-}
