@@ -92,8 +92,8 @@ impl<const PEERS_MAX: usize, const VALUE_MAX: usize> PersistentState<PEERS_MAX, 
         Self { salt: random, boot: Boot(0), term: Term(0), vote: None, retired: false, peers, document, promise }
     }
 
-    /// Encodes the state into `buffer`, with a checksum, and returns the part used. Releases 0.1 and 0.2 can decode it
-    /// only without a [promise](Self::promise). A promise of zero is left out like an unknown one.
+    /// Encodes the state into `buffer`, with a checksum, and returns the part used. A [promise](Self::promise) of zero
+    /// is left out like an unknown one.
     ///
     /// # Errors
     /// [`StateError::BufferTooSmall`]: [`Self::SIZE_MAX`] bytes are always enough.

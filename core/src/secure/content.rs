@@ -20,13 +20,13 @@ pub(crate) struct Request {
     /// See [`crate::Document::origin`].
     pub(crate) origin: u32,
     pub(crate) has_exclusive_leases: bool,
-    /// Whether it leads, or follows a leader. Releases up to 0.2.6 say so only if they lead.
+    /// Whether it leads, or follows a leader.
     pub(crate) has_leader: bool,
     /// The 14 bits in which the sender's supervisor reports faults.
     pub(crate) report: u16,
     /// [`Capacity::UNKNOWN`] unless the sender has heard that the receiver leads and writes documents.
     pub(crate) capacity: Capacity,
-    /// The latest incarnation of the receiver that the sender knows. Releases up to 0.2.4 send none.
+    /// The latest incarnation of the receiver that the sender knows.
     pub(crate) known: Incarnation,
     /// The highest counter that the sender has received from that incarnation.
     pub(crate) highest_counter: u32,

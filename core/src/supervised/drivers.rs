@@ -24,8 +24,7 @@ pub struct LatestLease {
 
 #[doc(hidden)]
 impl<const P: usize, const V: usize> SupervisedNode<P, V> {
-    /// Starts a node whose driver gets the events of the lease, and paces its own saves. As in earlier releases, its
-    /// leases may be plain.
+    /// Starts a node whose driver gets the events of the lease, and paces its own saves. Its leases may be plain.
     #[must_use]
     pub fn for_driver(config: Config<P>, state: PersistentState<P, V>, now: Instant) -> Self {
         Self::start(config, state, None, now)

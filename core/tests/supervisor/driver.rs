@@ -10,7 +10,7 @@ use crate::common::{Host, VALUE_MAX};
 pub(super) struct Driver {
     pub(super) host: Host,
     pub(super) supervisor: Supervisor<6, VALUE_MAX>,
-    /// Without its supervisor, a node sends what one of release 0.2.4 does.
+    /// Without its supervisor, a node sends no reports.
     pub(super) is_supervised: bool,
     pub(super) work: Work,
     /// The alarms that the supervisor has reported.

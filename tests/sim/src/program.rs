@@ -2,7 +2,7 @@
 //!
 //! It remembers every lease that its node reports, and works until that time, even if the node crashes or changes its
 //! mind. With exclusive leases it begins at once, and stops earlier only to release the lease. Without them it begins
-//! one lease after the election, as `symphony exec` of release 0.1 does.
+//! one lease after the election.
 
 use symphony_raft::{Config, Duration, Event, NodeId};
 

@@ -1,6 +1,6 @@
 //! What a node says about its own health and that of one other member, in 14 bits of its handshake requests.
 //!
-//! Zero means that nothing is wrong. Releases up to 0.2.4 and nodes without a supervisor send zero, and ignore the bits.
+//! Zero means that nothing is wrong. Nodes without a supervisor send zero, and ignore the bits.
 //! `docs/protocol.md` has the layout.
 
 use crate::{Document, NodeId};
