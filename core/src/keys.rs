@@ -69,10 +69,15 @@ impl KeyRing {
         Self { secondary: (key.id != self.primary.id).then_some(key), ..self }
     }
 
-    /// Returns whether a key consists only of `byte`, as erased flash does. It is no part of the released interface.
+    /// Returns whether a key is all zeros or all 0xff, like memory that was never written. It is no part of the released
+    /// interface.
     #[doc(hidden)]
     #[must_use]
-    pub fn has_key_of(&self, byte: u8) -> bool {
+    pub fn has_blank_key(&self) -> bool {
+        self.has_key_of(0xff) || self.has_key_of(0)
+    }
+
+    fn has_key_of(&self, byte: u8) -> bool {
         let is_uniform = |key: &Key| key.secret.iter().all(|other| *other == byte);
         is_uniform(&self.primary) || self.secondary.as_ref().is_some_and(is_uniform)
     }

@@ -34,9 +34,6 @@ use crate::{
     saver::Saver,
 };
 
-/// A byte of erased flash.
-const ERASED: u8 = 0xff;
-
 /// Wraps a network device. Returns the device for [`embassy_net::new`], and the link for [`new`].
 ///
 /// The node sends through this wrapper and not through a socket. There, a member that is switched off would hold back

@@ -80,7 +80,7 @@ pub enum StartError {
     Config(ConfigError),
     /// The port cannot be bound.
     Port(BindError),
-    /// A key, or the salt of a new node, is all 0xff, like erased flash.
+    /// A key, the seed, or the salt of a new node is all zeros or all 0xff, like memory that was never written.
     Erased,
 }
 

@@ -93,7 +93,7 @@ impl<const P: usize, const V: usize> SupervisedNode<P, V> {
 }
 
 fn check_keys(keys: &KeyRing) -> Result<(), SetupError> {
-    if keys.has_key_of(0xff) || keys.has_key_of(0) { Err(SetupError::BlankKey) } else { Ok(()) }
+    if keys.has_blank_key() { Err(SetupError::BlankKey) } else { Ok(()) }
 }
 
 fn is_blank(bytes: &[u8; 8]) -> bool {

@@ -12,7 +12,7 @@ use embassy_time::Timer;
 use embedded_storage_async::nor_flash::NorFlash;
 use symphony_raft::{Boot, DatagramError, Duration, Event, Instant, Node, Output, secure::Envelope};
 
-use super::{Config, ERASED, Handle, Link, shared::Shared};
+use super::{Config, Handle, Link, shared::Shared};
 use crate::{
     StartError, Storage,
     board::{Board, FEED_INTERVAL_MAX, now},
@@ -45,9 +45,9 @@ impl<'d> EventLoop<'d> {
         seed: u64,
     ) -> Result<Self, StartError> {
         log::info!("{} starts in {} after {}", config.id, state.term(), state.boot());
-        // Refuse a key, or the salt of a new node, that was read from erased flash. A key or salt of zeros is accepted,
-        // because the tests of released programs use those.
-        if config.keys.has_key_of(ERASED) || state.boot() == Boot(0) && state.salt() == [ERASED; 8] {
+        // The salt of a node that has run cannot be changed, because its peers know it.
+        let has_blank_salt = state.boot() == Boot(0) && is_blank(u64::from_le_bytes(state.salt()));
+        if config.keys.has_blank_key() || has_blank_salt || is_blank(seed) {
             return Err(StartError::Erased);
         }
         let election = config.for_election(seed).map_err(StartError::Config)?;
@@ -214,4 +214,9 @@ impl Refusals {
             *self = Self { count: 0, log_at: now() + REFUSALS_INTERVAL };
         }
     }
+}
+
+/// Returns whether a random number looks like memory that was never written.
+const fn is_blank(number: u64) -> bool {
+    matches!(number, 0 | u64::MAX)
 }

@@ -6,7 +6,7 @@ use embassy_futures::yield_now;
 use embassy_time::Duration;
 use symphony_raft::{Command, CommandError, KeyRing};
 
-use super::{ERASED, Lease, shared::Shared};
+use super::{Lease, shared::Shared};
 use crate::{Status, log};
 
 /// The application's access to a node. Copy it into every task that needs it.
@@ -59,17 +59,15 @@ impl<'d> Handle<'d> {
 
     /// Replaces the cluster's keys, from the next datagram on. [`KeyRing`] has the three steps of a change.
     ///
-    /// The driver stores no keys. Save them first, and pass them in the [`super::Config`] of the next start. A key of
-    /// erased flash is refused, with an error in the log.
+    /// The driver stores no keys. Save them first, and pass them in the [`super::Config`] of the next start. A key that is
+    /// all zeros or all 0xff is refused, with an error in the log.
     ///
     /// # Panics
     /// Inside [`Self::with_status`] and [`crate::Board::on_status`], which borrow the node.
     pub fn set_keys(&self, keys: KeyRing) {
-        if keys.has_key_of(ERASED) {
-            log::error!("a new key is all 0xff, like erased flash, so the keys stay as they are");
-            return;
+        if self.shared.change(|node| node.set_keys(keys)).is_err() {
+            log::error!("a new key is all zeros or all 0xff, so the keys stay as they are");
         }
-        self.shared.change(|node| node.node_mut().set_keys(keys));
     }
 
     /// Confirms that this node can serve as leader for the next `patience`.

@@ -250,6 +250,32 @@ fn a_key_and_a_salt_of_erased_flash_are_refused() {
     }
 }
 
+#[test]
+fn a_key_a_salt_and_a_seed_of_zeros_are_refused() {
+    for (key, salt, seed) in [(0, 1, 1), (7, 0, 1), (7, 1, 0)] {
+        let mut world = voters(1, 1);
+        let (stack, link) = ethernet(&mut world, 1);
+        let members = [(Member::voter(1), SocketAddrV4::new(world.boards[&1].address, 7400))];
+        let config = Config::new(NodeId(1), &members, KeyRing::new(Key::new(1, [key; 32])));
+        let mut numbers = [salt, seed].into_iter();
+        let random = Random::draw(|| numbers.next().unwrap());
+
+        let flash = &world.boards[&1].state;
+        let result = block_on(driver::new(stack, link, flash.clone(), flash.range(), config, random));
+        assert_eq!(result.err(), Some(Error::Start(StartError::Erased)), "{key} {salt} {seed}");
+    }
+}
+
+#[test]
+fn a_new_key_of_zeros_leaves_the_keys_as_they_are() {
+    let mut world = voters(1, 2);
+    let handle = start(&mut world, 1);
+    start(&mut world, 2);
+
+    handle.set_keys(KeyRing::new(Key::new(2, [0; 32])));
+    world.expect_leader(ELECTION);
+}
+
 /// The world fails at the alarm about a lost state.
 #[test]
 fn a_board_restarts_with_its_state_and_another_hardware_address() {
