@@ -28,6 +28,9 @@ use crate::PROGRAM;
 /// The prices of the tracked products: two that the release has seen, and the one after the upgrade.
 const PRICES: [&str; 3] = ["249.90", "199.90", "149.90"];
 
+/// The releases whose recorded election today's rules decide differently, each with its version.
+const DECIDED_DIFFERENTLY: [(&str, &str); 1] = [("916e7dd", "0.1.0")];
+
 #[test]
 fn state_files_keep_term_vote_and_peers() {
     for fixture in Fixture::all("cluster") {
@@ -48,14 +51,28 @@ fn state_files_keep_term_vote_and_peers() {
 
 #[test]
 fn recordings_replay_with_the_same_decisions() {
-    for fixture in Fixture::all("recording") {
-        let mut replay = Symphony::start(PROGRAM, &fixture.folder, "replay", ["replay", "recording.json"], &[]);
+    let is_same = |fixture: &Fixture| DECIDED_DIFFERENTLY.iter().all(|(release, _)| *release != fixture.release);
+    for fixture in Fixture::all("recording").into_iter().filter(is_same) {
+        let mut replay = start_replay(&fixture);
         replay.succeed();
 
         let elected = [&fixture.expected["leader"], &fixture.expected["term"]].map(Value::to_string);
         // The columns are time, node, term and role.
         let is_elected = |line: &str| line.split_whitespace().skip(1).take(3).eq([&elected[0], &elected[1], "leader"]);
         assert!(replay.output().lines().any(is_elected), "release {}:\n{}", fixture.release, replay.output());
+    }
+}
+
+#[test]
+fn a_recording_with_other_decisions_names_the_version_to_use() {
+    let fixtures = Fixture::all("recording");
+    for (release, version) in DECIDED_DIFFERENTLY {
+        let mut replay = start_replay(fixtures.iter().find(|fixture| fixture.release == release).unwrap());
+        assert_eq!(replay.wait(), Some(3));
+
+        let output = replay.output();
+        assert!(output.contains(&format!("decides otherwise than the node did; use symphony {version}")), "{output}");
+        assert!(!output.contains("damaged"), "{output}");
     }
 }
 
@@ -104,6 +121,10 @@ async fn a_manager_without_its_database_tells_the_channel_of_its_state_file() {
         let notice = until("a notice", async || outside.alerts.lock().unwrap().pop()).await;
         assert_eq!(serde_json::from_str::<Value>(&notice).unwrap()["topic"], fixture.expected["topic"]);
     }
+}
+
+fn start_replay(fixture: &Fixture) -> Symphony {
+    Symphony::start(PROGRAM, &fixture.folder, "replay", ["replay", "recording.json"], &[])
 }
 
 /// Asserts that token, password and data are those of the release, and that its channel gets the next fall of a price.
