@@ -16,6 +16,7 @@ mod elections;
 mod leases;
 mod members;
 mod migration;
+mod names;
 mod network;
 mod own_stack;
 mod plant;
