@@ -69,8 +69,8 @@ impl KeyRing {
         Self { secondary: (key.id != self.primary.id).then_some(key), ..self }
     }
 
-    /// Returns whether a key is all zeros or all 0xff, like memory that was never written. It is no part of the released
-    /// interface.
+    /// Returns whether a key is all zeros or all 0xff, like memory that was never written. It is no part of the
+    /// released interface.
     #[doc(hidden)]
     #[must_use]
     pub fn has_blank_key(&self) -> bool {

@@ -59,8 +59,8 @@ impl<'d> Handle<'d> {
 
     /// Replaces the cluster's keys, from the next datagram on. [`KeyRing`] has the three steps of a change.
     ///
-    /// The driver stores no keys. Save them first, and pass them in the [`super::Config`] of the next start. A key that is
-    /// all zeros or all 0xff is refused, with an error in the log.
+    /// The driver stores no keys. Save them first, and pass them in the [`super::Config`] of the next start. A key that
+    /// is all zeros or all 0xff is refused, with an error in the log.
     ///
     /// # Panics
     /// Inside [`Self::with_status`] and [`crate::Board::on_status`], which borrow the node.
