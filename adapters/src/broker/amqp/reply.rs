@@ -19,7 +19,6 @@ pub(super) const REPLY_TO: &str = "amq.rabbitmq.reply-to";
 
 /// Content types.
 const ANSWER: &str = "application/octet-stream";
-const NOBODY: &str = "text/plain; error=nobody";
 const UNANSWERED: &str = "text/plain; error=unanswered";
 
 /// Returns the properties and the bodies of the messages that carry an answer: at least one.
@@ -28,8 +27,9 @@ pub(super) fn split(correlation_id: ShortString, answer: Result<Bytes, AskError>
     let (content_type, mut body) = match answer {
         Ok(body) if body.len() <= BODY_LEN_MAX => (ANSWER, body),
         Ok(body) => (UNANSWERED, text(format!("the answer has {} bytes, more than {BODY_LEN_MAX}", body.len()))),
-        Err(AskError::Nobody(reason)) => (NOBODY, text(reason)),
-        Err(AskError::Disconnected(reason) | AskError::Unanswered(reason)) => (UNANSWERED, text(reason)),
+        Err(AskError::Nobody(reason) | AskError::Disconnected(reason) | AskError::Unanswered(reason)) => {
+            (UNANSWERED, text(reason))
+        }
     };
     let id = format!("{:x}/{}", getrandom::u64().unwrap_or_default(), body.len());
     let properties = BasicProperties::default()
@@ -61,7 +61,6 @@ impl Parts {
         let text = |body: &[u8]| String::from_utf8_lossy(body).into_owned();
         Some(match properties.content_type().as_ref().map(ShortString::as_str) {
             Some(ANSWER) => Ok(std::mem::take(body).into()),
-            Some(NOBODY) => Err(AskError::Nobody(text(body))),
             _ => Err(AskError::Unanswered(text(body))),
         })
     }

@@ -30,7 +30,6 @@ impl Ask for Echo {
     fn ask(&self, request: Bytes) -> BoxFuture<'_, Result<Bytes, AskError>> {
         Box::pin(async move {
             match &*request {
-                b"nobody" => Err(AskError::Nobody("an old leader".into())),
                 b"busy" => Err(AskError::Disconnected("no leader".into())),
                 b"huge" => Ok(vec![0; BODY_LEN_MAX + 1].into()),
                 b"hang" => {
@@ -83,7 +82,6 @@ pub(super) async fn a_request_without_an_answer_says_why(node: &RabbitMq) {
     }
     let (echo, answerer) = answer(&url, "why").await;
     is_answered(&asker).await;
-    assert!(matches!(ask(&asker, "nobody").await, Err(AskError::Nobody(reason)) if reason == "an old leader"));
     assert!(matches!(ask(&asker, "busy").await, Err(AskError::Unanswered(reason)) if reason == "no leader"));
     assert!(matches!(ask(&asker, "huge").await, Err(AskError::Unanswered(_))));
     assert!(matches!(ask(&asker, vec![0; BODY_LEN_MAX + 1]).await, Err(AskError::Unanswered(_))));
