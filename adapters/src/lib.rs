@@ -42,6 +42,7 @@ pub mod driver;
 pub mod dual_stack;
 #[cfg(any(feature = "http", feature = "smtp"))]
 mod echo;
+pub mod file;
 pub mod finding;
 pub mod free_pages;
 #[cfg(feature = "ftp")]

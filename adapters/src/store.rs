@@ -19,6 +19,7 @@ use symphony_raft::{MEMBERS_MAX, PersistentState};
 use thiserror::Error;
 
 use self::slot::Slot;
+use crate::file::folder;
 
 /// The room for other members in a node on Linux.
 pub const PEERS_MAX: usize = MEMBERS_MAX - 1;
@@ -183,6 +184,9 @@ fn read_slot(file: &mut File, slot: u64) -> Slot {
 }
 
 /// Writes a new file and renames it into place.
+///
+/// Unlike [`crate::file::replace`], this uses a fixed temporary name, whose lock keeps out a second node that starts at
+/// the same time. It also reads the file back before the rename, and fails if the folder cannot be synced.
 fn write_anew(path: &Path, state: &State, sequence: u64) -> Result<File, StoreError> {
     let io = |source| StoreError::Io { path: path.to_owned(), source };
     let mut temporary = path.as_os_str().to_owned();
@@ -200,15 +204,6 @@ fn write_anew(path: &Path, state: &State, sequence: u64) -> Result<File, StoreEr
     fs::rename(&temporary, path).map_err(io)?;
     File::open(folder(path)).and_then(|folder| folder.sync_all()).map_err(io)?;
     Ok(file)
-}
-
-/// Returns the folder of a file: `.` for a bare name.
-#[must_use]
-pub fn folder(path: &Path) -> &Path {
-    match path.parent() {
-        Some(parent) if !parent.as_os_str().is_empty() => parent,
-        _ => Path::new("."),
-    }
 }
 
 fn lock(file: &File, path: &Path) -> Result<(), StoreError> {

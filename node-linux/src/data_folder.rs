@@ -8,12 +8,13 @@ pub(crate) mod scratch;
 use std::{
     fs::{self, File},
     io::{self, Write as _},
-    os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _},
+    os::unix::fs::{MetadataExt as _, PermissionsExt as _},
     path::{Path, PathBuf},
     time::Duration,
 };
 
 use rustix::fs::{FlockOperation, flock};
+use symphony_adapters::file;
 use symphony_config::Secret;
 use thiserror::Error;
 
@@ -94,14 +95,8 @@ pub(crate) fn lock(folder: &Path) -> Result<File, FolderError> {
 
 /// Replaces a file in the folder by one that only its owner can read.
 pub(crate) fn write(folder: &Path, name: &str, content: &str) -> Result<(), FolderError> {
-    let part = folder.join(format!("{name}.part"));
-    let write = || {
-        let mut file = fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&part)?;
-        file.write_all(content.as_bytes())?;
-        file.sync_all()?;
-        fs::rename(&part, folder.join(name))
-    };
-    write().map_err(unusable(folder))
+    file::replace(&folder.join(name), file::PRIVATE, |file| file.write_all(content.as_bytes()))
+        .map_err(unusable(folder))
 }
 
 /// Creates the folder, deletes what interrupted commands have left, and makes existing files in it private.

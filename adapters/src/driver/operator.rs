@@ -13,7 +13,8 @@ use tokio::sync::oneshot;
 
 use super::{Commander, DriverError, EndCode, Request, TenureReport};
 use crate::{
-    store::{self, State, Store},
+    file,
+    store::{State, Store},
     task,
 };
 
@@ -124,5 +125,5 @@ fn save_pause(path: &Path, is_paused: bool) -> io::Result<()> {
     } else if path.try_exists()? {
         fs::remove_file(path)?;
     }
-    File::open(store::folder(path))?.sync_all()
+    file::sync_folder(path)
 }

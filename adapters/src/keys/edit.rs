@@ -2,7 +2,7 @@
 
 use std::{
     fmt::Write as _,
-    fs::{self, File, OpenOptions},
+    fs::{self, OpenOptions},
     io::{self, Write as _},
     os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _, fchown},
     path::{Path, PathBuf},
@@ -11,7 +11,7 @@ use std::{
 use zeroize::Zeroizing;
 
 use super::{KeyEntry, KeyFile, KeyFileError, Stage};
-use crate::store::folder;
+use crate::file;
 
 const HEAD: &str = "# Keys of the cluster. Whoever has them can speak for every member.\n";
 
@@ -33,8 +33,8 @@ pub enum RotationStep {
 pub fn generate(path: &Path) -> Result<(), KeyFileError> {
     let io = KeyFileError::io(path);
     let file = KeyFile { send: new_key(1).map_err(&io)?, receive: None };
-    fs::create_dir_all(folder(path)).map_err(&io)?;
-    write_new(path, &file).and_then(|_| sync_folder(path)).map_err(&io)
+    fs::create_dir_all(file::folder(path)).map_err(&io)?;
+    write_new(path, &file).map_err(&io)
 }
 
 /// Takes one step of a rotation. Replaces the file atomically, and keeps its mode and owner.
@@ -103,34 +103,28 @@ fn new_key(id: u8) -> io::Result<KeyEntry> {
     Ok(KeyEntry { id, secret })
 }
 
-/// Replaces a file atomically: a crash leaves the old file or the new one.
-fn replace(path: &Path, file: &KeyFile) -> io::Result<()> {
-    let mut temporary = path.as_os_str().to_owned();
-    temporary.push(".new");
-    let temporary = Path::new(&temporary);
+/// Replaces a file, and keeps its mode and owner.
+fn replace(path: &Path, keys: &KeyFile) -> io::Result<()> {
     let replaced = fs::metadata(path)?;
-    let new = write_new(temporary, file).map_err(|error| match error.kind() {
-        io::ErrorKind::AlreadyExists => io::Error::other(format!(
-            "{} is there: another change is under way, or was cut off; then remove it",
-            temporary.display()
-        )),
-        _ => error,
-    })?;
-    let put = || {
-        fchown(&new, Some(replaced.uid()), Some(replaced.gid()))?;
-        new.set_permissions(fs::Permissions::from_mode(replaced.mode() & 0o7777))?;
-        new.sync_all()?;
-        fs::rename(temporary, path)
-    };
-    if let Err(error) = put() {
-        // Only the first error matters.
-        let _ = fs::remove_file(temporary);
-        return Err(error);
-    }
-    sync_folder(path)
+    file::replace(path, file::PRIVATE, |new| {
+        new.write_all(text(keys).as_bytes())?;
+        fchown(&*new, Some(replaced.uid()), Some(replaced.gid()))?;
+        new.set_permissions(fs::Permissions::from_mode(replaced.mode() & 0o7777))
+    })
 }
 
-fn write_new(path: &Path, keys: &KeyFile) -> io::Result<File> {
+fn write_new(path: &Path, keys: &KeyFile) -> io::Result<()> {
+    let mut new = OpenOptions::new().write(true).create_new(true).mode(file::PRIVATE).open(path)?;
+    let written = new.write_all(text(keys).as_bytes()).and_then(|()| new.sync_all());
+    if let Err(error) = written {
+        // An incomplete file would block the next attempt. Only the first error matters.
+        let _ = fs::remove_file(path);
+        return Err(error);
+    }
+    file::sync_folder(path)
+}
+
+fn text(keys: &KeyFile) -> Zeroizing<String> {
     let mut text = Zeroizing::new(HEAD.to_owned());
     // Allocate once: a reallocation would leave copies of the keys in memory.
     text.reserve(512);
@@ -140,18 +134,7 @@ fn write_new(path: &Path, keys: &KeyFile) -> io::Result<File> {
         // Writing to a string does not fail.
         let _ = writeln!(text, "{word} {} {}", entry.id, *secret);
     }
-    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
-    let written = file.write_all(text.as_bytes()).and_then(|()| file.sync_all());
-    if let Err(error) = written {
-        // An incomplete file would block the next attempt. Only the first error matters.
-        let _ = fs::remove_file(path);
-        return Err(error);
-    }
-    Ok(file)
-}
-
-fn sync_folder(path: &Path) -> io::Result<()> {
-    File::open(folder(path)).and_then(|folder| folder.sync_all())
+    text
 }
 
 #[cfg(test)]
@@ -232,14 +215,6 @@ mod tests {
         assert!(fs::symlink_metadata(&link).unwrap().is_symlink());
         assert_eq!(mode(&path), 0o400);
         assert_eq!(fs::read_dir(path.parent().unwrap()).unwrap().count(), 1);
-    }
-
-    #[test]
-    fn a_change_that_was_cut_off_is_pointed_out() {
-        let (_folder, path) = generated();
-        fs::write(path.with_extension("keys.new"), "").unwrap();
-        let refused = rotate(&path, &ADD).unwrap_err().to_string();
-        assert!(refused.contains("cluster.keys.new is there"), "{refused}");
     }
 
     #[test]

@@ -4,11 +4,14 @@ use std::{
     fs::{self, File},
     io::{self, IsTerminal as _, Write},
     path::{Path, PathBuf},
-    process::{self, ExitCode},
+    process::ExitCode,
 };
 
 use clap::{Args, ValueEnum, builder::PossibleValuesParser};
-use symphony_adapters::http::ClientError;
+use symphony_adapters::{
+    file::{BY_UMASK, Replacement},
+    http::ClientError,
+};
 use symphony_client::WebClient;
 use symphony_config::Sources;
 use symphony_model::{change::ChangeKind, listing::ItemSort};
@@ -205,16 +208,10 @@ async fn save(path: &Path, write: impl AsyncFnOnce(&mut File) -> Result<(), Expo
         return write(&mut File::create(path)?).await;
     }
     let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
-    let partial = path.with_added_extension(format!("{}.part", process::id()));
-    let mut file = File::create_new(&partial)?;
-    let saved = async {
-        if let Ok(replaced) = fs::metadata(&path) {
-            file.set_permissions(replaced.permissions())?;
-        }
-        write(&mut file).await?;
-        file.sync_all()?;
-        Ok(fs::rename(&partial, &path)?)
-    };
-    // The first error is the one to report.
-    saved.await.inspect_err(|_| drop(fs::remove_file(&partial)))
+    let mut replacement = Replacement::begin(&path, BY_UMASK)?;
+    if let Ok(replaced) = fs::metadata(&path) {
+        replacement.file().set_permissions(replaced.permissions())?;
+    }
+    write(replacement.file()).await?;
+    Ok(replacement.finish()?)
 }

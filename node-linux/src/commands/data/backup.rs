@@ -7,7 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use symphony_adapters::{task, unix_time::now_ms};
+use symphony_adapters::{file, task, unix_time::now_ms};
 use symphony_config::Config;
 use symphony_store::{DatabaseError, backup_has_items};
 
@@ -44,7 +44,7 @@ pub(super) async fn write(config: &Config, file: &Path, replaces: bool) -> Resul
         }
     }
 
-    let scratch = if is_piped { scratch_for_pipe(url)? } else { scratch_in(parent(file))? };
+    let scratch = if is_piped { scratch_for_pipe(url)? } else { scratch_in(file::folder(file))? };
     let part = scratch.file();
     let info = symphony_store::backup(url, &part, Some(&config.tls.client()?)).await?;
     if !info.has_data {
@@ -74,7 +74,7 @@ pub(super) async fn write(config: &Config, file: &Path, replaces: bool) -> Resul
 pub(super) async fn restore(config: &Config, folder: &Path, file: &Path, replaces: bool) -> Result<String, DataError> {
     let url = config.database.url.expose();
     let target = sqlite_file(url);
-    let target_folder = target.map_or(folder, parent);
+    let target_folder = target.map_or(folder, file::folder);
     let mut new_folders = NewFolders::default();
     for needed in [folder, target_folder] {
         new_folders.create(needed).map_err(data_folder::unusable(needed))?;
@@ -133,19 +133,10 @@ fn scratch_in(folder: &Path) -> Result<Scratch, DataError> {
 
 /// Returns a temporary folder beside the database if this user may write there, because `/tmp` is often small.
 fn scratch_for_pipe(url: &str) -> Result<Scratch, DataError> {
-    let beside = sqlite_file(url).and_then(|database| Scratch::new(parent(database)).ok());
+    let beside = sqlite_file(url).and_then(|database| Scratch::new(file::folder(database)).ok());
     beside.map_or_else(|| scratch_in(&env::temp_dir()), Ok)
 }
 
-/// Renames a file, so that it survives a loss of power.
-fn put_in_place(part: &Path, file: &Path) -> Result<(), DataError> {
-    let sync = |path| File::open(path)?.sync_all();
-    sync(part).and_then(|()| fs::rename(part, file)).map_err(at(file))?;
-    // Some file systems cannot do this for a folder.
-    let _ = sync(parent(file));
-    Ok(())
-}
-
-fn parent(file: &Path) -> &Path {
-    file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
+fn put_in_place(part: &Path, path: &Path) -> Result<(), DataError> {
+    File::open(part).and_then(|opened| file::put_in_place(&opened, part, path)).map_err(at(path))
 }

@@ -2,12 +2,13 @@
 
 use std::{
     fmt,
-    fs::{self, File, OpenOptions},
+    fs::{self, File},
     io::{self, Write as _},
-    os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _, chown, fchown},
+    os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown, fchown},
     path::{Path, PathBuf},
 };
 
+use symphony_adapters::file;
 use zeroize::Zeroizing;
 
 use super::{InitError, io_error};
@@ -80,9 +81,14 @@ impl Folder {
             self.kept += 1;
             return Ok(());
         }
-        // Write under a temporary name, so that an interrupted run leaves no incomplete secret.
-        let temporary = self.path(&format!(".{name}.new"));
-        self.write_whole(&temporary, content).and_then(|()| fs::rename(&temporary, &path)).map_err(io_error(&path))?;
+        let write = |file: &mut File| {
+            if let Some(group) = self.group {
+                fchown(&*file, None, Some(group))?;
+                file.set_permissions(fs::Permissions::from_mode(0o440))?;
+            }
+            file.write_all(content)
+        };
+        file::replace(&path, 0o400, write).map_err(io_error(&path))?;
         self.note_written(name);
         Ok(())
     }
@@ -90,21 +96,6 @@ impl Folder {
     /// Records a file that the caller has written.
     pub(super) fn note_written(&mut self, name: &str) {
         self.written.push(name.to_owned());
-    }
-
-    fn write_whole(&self, path: &Path, content: &[u8]) -> io::Result<()> {
-        match fs::remove_file(path) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-            _ => {}
-        }
-        let mut file = OpenOptions::new().write(true).create_new(true).mode(0o400).open(path)?;
-        file.write_all(content)?;
-        if let Some(group) = self.group {
-            fchown(&file, None, Some(group))?;
-            file.set_permissions(fs::Permissions::from_mode(0o440))?;
-        }
-        file.sync_all()?;
-        File::open(&self.path)?.sync_all()
     }
 }
 

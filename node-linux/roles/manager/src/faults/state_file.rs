@@ -5,14 +5,13 @@
 use std::{
     fs,
     io::{self, ErrorKind, Write as _},
-    os::unix::fs::OpenOptionsExt as _,
     path::{Path, PathBuf},
     time::Duration,
 };
 
 use serde::{Deserialize, Serialize};
+use symphony_adapters::file;
 use symphony_faults::{MailedFault, StoredDestinations, stages::within};
-use symphony_routes::access::random_secret;
 use symphony_store::ChangeMark;
 use tokio::task::spawn_blocking;
 
@@ -102,20 +101,8 @@ impl StateFile {
 
 fn replace(path: &Path, state: &State) -> io::Result<()> {
     let bytes = serde_json::to_vec(&Content { format: FORMAT, state })?;
-    if let Some(folder) = path.parent() {
-        fs::create_dir_all(folder)?;
-    }
-
-    // Another manager may write at the same time.
-    let part = path.with_added_extension(format!("{:.8}.part", random_secret()?));
-    let write = || {
-        let mut file = fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&part)?;
-        file.write_all(&bytes)?;
-        file.sync_all()?;
-        fs::rename(&part, path)
-    };
-    // Only the first error matters.
-    write().inspect_err(|_| drop(fs::remove_file(&part)))
+    fs::create_dir_all(file::folder(path))?;
+    file::replace(path, file::PRIVATE, |file| file.write_all(&bytes))
 }
 
 #[cfg(test)]

@@ -10,28 +10,20 @@ use std::{
     sync::Arc,
 };
 
-use symphony_adapters::task;
+use symphony_adapters::{
+    file::{self, PART},
+    task,
+};
 
 use super::spool::BUFFER_SIZE;
 
-/// Suffix of files that are being written.
-const PART: &str = ".part";
-
-/// Replaces a file: writes a temporary file, syncs it, renames it, and syncs the folder.
-///
-/// # Errors
-/// Errors of the file system. The old content stays.
+/// Replaces a file by [`file::replace`], with a buffer.
 pub(crate) fn replace(path: &Path, write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
-    let temporary = path.with_added_extension("part");
-    let replaced = write_and_sync(&temporary, write).and_then(|()| fs::rename(&temporary, path));
-    if let Err(error) = replaced {
-        // Free the space on a full disk. Only the first error matters.
-        let _ = fs::remove_file(&temporary);
-        return Err(error);
-    }
-
-    // The rename survives a loss of power only after the folder is synced.
-    path.parent().map_or(Ok(()), |folder| File::open(folder)?.sync_all())
+    file::replace(path, file::BY_UMASK, |file| {
+        let mut writer = BufWriter::with_capacity(BUFFER_SIZE, file);
+        write(&mut writer)?;
+        writer.flush()
+    })
 }
 
 /// Works like [`replace`], unless the file has this content already. Returns whether it has written.
@@ -81,12 +73,6 @@ pub(crate) async fn append(file: &Arc<File>, content: Vec<u8>, synced: bool) -> 
         if synced { file.sync_data() } else { Ok(()) }
     })
     .await?
-}
-
-fn write_and_sync(path: &Path, write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
-    let mut writer = BufWriter::with_capacity(BUFFER_SIZE, File::create(path)?);
-    write(&mut writer)?;
-    writer.into_inner()?.sync_all()
 }
 
 /// Returns the content of a file; none if there is no such file.
