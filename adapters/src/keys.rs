@@ -2,7 +2,8 @@
 //!
 //! The file has one line `send ID KEY`, and a line `receive ID KEY` during a key rotation. ID is a number up to 255,
 //! and KEY is 64 hexadecimal digits. `#` begins a comment. The newer key has the next id; 0 follows 255.
-//! The file may be UTF-8 or UTF-16, with any line ends. This is format 1. A later format has a line `format NUMBER`.
+//! The file may be UTF-8, or UTF-16 with a byte order mark, with any line ends. This is format 1. A later format has a
+//! line `format NUMBER`.
 //!
 //! The file must belong to the member's user or to root, and only its owner may have access. The group may read a file
 //! of root, because Docker and Kubernetes mount secrets that way for other users (mode 0440).
@@ -22,7 +23,7 @@ use symphony_raft::{Key, KeyRing};
 use thiserror::Error;
 use zeroize::Zeroizing;
 
-use crate::secret::{current_user, is_exposed, is_padding, is_trusted, stray_character, to_utf8};
+use crate::secret::{current_user, is_exposed, is_padding, is_trusted, stray_character};
 pub use edit::{RotationStep, generate, rotate};
 
 /// Prefix that separates the fingerprint from other hashes of a key.
@@ -179,8 +180,8 @@ impl KeyFile {
         let size = usize::try_from(metadata.len().min(FILE_SIZE_MAX)).unwrap_or_default();
         let mut bytes = Zeroizing::new(Vec::with_capacity(size.saturating_add(1)));
         file.take(FILE_SIZE_MAX).read_to_end(&mut bytes).map_err(&io)?;
-        // A comment may have any encoding.
-        let text = Zeroizing::new(String::from_utf8_lossy(&Zeroizing::new(to_utf8(&bytes))).into_owned());
+        // A comment may have any encoding, so only the parser refuses invalid bytes.
+        let text = Zeroizing::new(encoding_rs::UTF_8.decode(&bytes).0.into_owned());
         if let Some(format) = lines(&text).filter_map(format_in).find(|format| *format > FORMAT) {
             return Err(KeyFileError::LaterFormat { path: path.to_owned(), format });
         }
@@ -362,6 +363,18 @@ mod tests {
             let found = KeyFile::parse(&text).unwrap_err();
             assert!(found.1.starts_with(reason) && found.0 == line, "{text:?}: {found:?}");
             assert!(!found.1.contains(&ONE[1..9]), "no part of a key is shown: {}", found.1);
+        }
+    }
+
+    #[test]
+    fn a_file_in_another_encoding_is_refused_with_advice() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        for text in [format!("send 1 {ONE}\n"), format!("# keys\r\nsend 1 {ONE}\r\n")] {
+            for order in [u16::to_le_bytes, u16::to_be_bytes] {
+                std::fs::write(&file, text.encode_utf16().flat_map(order).collect::<Vec<_>>()).unwrap();
+                let refused = KeyFile::read(file.path()).unwrap_err().to_string();
+                assert!(refused.ends_with("save the file as UTF-8"), "{refused}");
+            }
         }
     }
 

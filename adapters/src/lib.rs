@@ -68,6 +68,7 @@ pub mod sql;
 #[cfg(feature = "udp")]
 pub mod store;
 pub mod task;
+pub mod text;
 #[cfg(feature = "tls")]
 pub mod tls;
 #[cfg(feature = "udp")]

@@ -1,4 +1,4 @@
-//! Access rights and encodings of files that hold secrets.
+//! Secrets: the access rights of their files, and the characters that do not belong in them.
 
 use rustix::fs::Mode;
 
@@ -35,36 +35,6 @@ pub fn current_user() -> u32 {
     rustix::process::geteuid().as_raw()
 }
 
-/// Returns the content of a text file as UTF-8, without a byte order mark. Converts UTF-16 and UTF-32, which Windows
-/// programs write, and leaves all other bytes as they are.
-#[must_use]
-pub fn to_utf8(bytes: &[u8]) -> Vec<u8> {
-    // Without a mark, the zero bytes of an ASCII character tell the encoding.
-    let (width, is_big_endian) = match bytes {
-        [0xff, 0xfe, 0, 0, ..] | [1..=0x7f, 0, 0, 0, ..] => (4, false),
-        [0, 0, 0xfe, 0xff, ..] | [0, 0, 0, 1..=0x7f, ..] => (4, true),
-        [0xff, 0xfe, ..] | [1..=0x7f, 0, _, 0, ..] => (2, false),
-        [0xfe, 0xff, ..] | [0, 1..=0x7f, 0, ..] => (2, true),
-        _ => return bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes).to_vec(),
-    };
-    let push = |unit: u32, byte: &u8| unit << 8 | u32::from(*byte);
-    let units = bytes
-        .chunks(width)
-        .map(|unit| if is_big_endian { unit.iter().fold(0, push) } else { unit.iter().rev().fold(0, push) });
-    // Allocate once: a reallocation would leave copies of the secret in memory.
-    let mut text = String::with_capacity(bytes.len() * 2);
-    let is_valid = if width == 4 {
-        units.map(char::from_u32).all(|found| found.map(|found| text.push(found)).is_some())
-    } else {
-        let units = units.filter_map(|unit| u16::try_from(unit).ok());
-        char::decode_utf16(units).all(|found| found.map(|found| text.push(found)).is_ok())
-    };
-    if text.starts_with('\u{feff}') {
-        text.remove(0);
-    }
-    if is_valid { text.into_bytes() } else { bytes.to_vec() }
-}
-
 /// Returns whether a character only pads a key or a token: white space, a character without width, or the mark with
 /// which old programs end a file.
 #[must_use]
@@ -81,7 +51,7 @@ pub fn stray_character(secret: &str) -> Option<String> {
             '\n' | '\r' => "a line break".to_owned(),
             ' ' | '\t' => "a space".to_owned(),
             '"' | '\'' | '\u{2018}'..='\u{201f}' => "a quotation mark".to_owned(),
-            char::REPLACEMENT_CHARACTER => "not UTF-8".to_owned(),
+            char::REPLACEMENT_CHARACTER | '\0' => "not UTF-8; save the file as UTF-8".to_owned(),
             _ if character.is_ascii_graphic() => return None,
             _ => format!("U+{:04X}, which may be invisible", u32::from(character)),
         };
@@ -92,24 +62,6 @@ pub fn stray_character(secret: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn every_unicode_encoding_gives_the_same_text() {
-        let text = "send 1 \u{e9}\u{1f511}\r\n";
-        for written in [text.to_owned(), format!("\u{feff}{text}")] {
-            let encodings: [Vec<u8>; 5] = [
-                written.bytes().collect(),
-                written.encode_utf16().flat_map(u16::to_le_bytes).collect(),
-                written.encode_utf16().flat_map(u16::to_be_bytes).collect(),
-                written.chars().map(u32::from).flat_map(u32::to_le_bytes).collect(),
-                written.chars().map(u32::from).flat_map(u32::to_be_bytes).collect(),
-            ];
-            for bytes in encodings {
-                assert_eq!(to_utf8(&bytes), text.as_bytes(), "{bytes:?}");
-            }
-        }
-        assert_eq!(to_utf8(b"caf\xe9"), b"caf\xe9");
-    }
 
     #[test]
     fn a_secret_belongs_to_root_or_to_its_reader() {

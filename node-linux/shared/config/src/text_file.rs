@@ -8,16 +8,13 @@ use std::{
 
 /// Reads a text file of at most `size_max` bytes.
 pub(crate) fn read(path: &Path, size_max: u64) -> io::Result<String> {
-    utf8(read_bytes(path, size_max)?)
+    let text = String::from_utf8(read_bytes(path, size_max)?);
+    text.map_err(|_| io::Error::new(io::ErrorKind::InvalidData, "it is not valid UTF-8"))
 }
 
-/// Like [`read`], but also takes UTF-16, which a Windows shell writes when it redirects output.
+/// Like [`read`], but also takes UTF-16 with a byte order mark, which a Windows shell writes when it redirects output.
 pub(crate) fn read_unicode(path: &Path, size_max: u64) -> io::Result<String> {
-    utf8(symphony_adapters::secret::to_utf8(&read_bytes(path, size_max)?))
-}
-
-fn utf8(bytes: Vec<u8>) -> io::Result<String> {
-    String::from_utf8(bytes).map_err(|_| io::Error::new(io::ErrorKind::InvalidData, "it is not valid UTF-8"))
+    symphony_adapters::text::decode(&read_bytes(path, size_max)?).map(String::from).map_err(io::Error::other)
 }
 
 fn read_bytes(path: &Path, size_max: u64) -> io::Result<Vec<u8>> {

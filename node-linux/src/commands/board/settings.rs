@@ -9,7 +9,7 @@ use std::{
 };
 
 use clap::Args;
-use symphony_adapters::secret::to_utf8;
+use symphony_adapters::text::decode;
 use symphony_cluster::{
     election::cluster_id,
     keys::{KeyFile, KeyFileError},
@@ -159,12 +159,15 @@ fn reachable_address(member: &MemberInfo) -> Option<SocketAddrV4> {
 
 /// Reads a password. Spaces are part of it, and line ends after it are not.
 fn read_password(path: &Path) -> Result<Zeroizing<String>, SettingsError> {
-    let bytes = fs::read(path).map_err(|error| SettingsError::PasswordFile { path: path.to_owned(), error })?;
-    let bytes = Zeroizing::new(to_utf8(&Zeroizing::new(bytes)));
-    let password =
-        str::from_utf8(&bytes).map(|text| text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']));
-    let password = password.ok().filter(|password| is_line(password, 8..=64));
-    password.map(|password| Zeroizing::new(password.to_owned())).ok_or_else(|| SettingsError::Password(path.to_owned()))
+    let unreadable = |error| SettingsError::PasswordFile { path: path.to_owned(), error };
+    let bytes = Zeroizing::new(fs::read(path).map_err(unreadable)?);
+    let text = Zeroizing::new(decode(&bytes).map_err(io::Error::other).map_err(unreadable)?.into_owned());
+    let password = text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
+    if is_line(password, 8..=64) {
+        Ok(Zeroizing::new(password.to_owned()))
+    } else {
+        Err(SettingsError::Password(path.to_owned()))
+    }
 }
 
 fn is_line(text: &str, sizes: std::ops::RangeInclusive<usize>) -> bool {

@@ -3,8 +3,8 @@
 use std::collections::HashSet;
 
 use csv::StringRecord;
-use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
 use serde_json::json;
+use symphony_adapters::text::decode;
 use symphony_config::page_url;
 use symphony_model::definition::RuleTable;
 use url::Url;
@@ -115,7 +115,8 @@ pub(super) fn read(content: &[u8], has_alerts: bool) -> Result<Found, String> {
     if content.len() > LIST_SIZE_MAX {
         return Err(format!("a list of addresses has at most {} MiB", LIST_SIZE_MAX >> 20));
     }
-    let text = decode(content);
+    let text = decode(content).map_err(|error| format!("the file cannot be read: {error} (in Excel, “CSV UTF-8”)"))?;
+    let text = text.replace("\r\n", "\n").replace('\r', "\n");
     if text.lines().filter(|line| !line.trim().is_empty()).count() > ROWS_MAX {
         return Err(format!(
             "the file has more than {ROWS_MAX} lines; import up to {IMPORTED_MAX} addresses at a time"
@@ -150,12 +151,6 @@ struct Row {
     address: String,
     title: String,
     tags: String,
-}
-
-fn decode(content: &[u8]) -> String {
-    let unmarked = if str::from_utf8(content).is_ok() { UTF_8 } else { WINDOWS_1252 };
-    let encoding = Encoding::for_bom(content).map_or(unmarked, |(encoding, _)| encoding);
-    encoding.decode(content).0.replace("\r\n", "\n").replace('\r', "\n")
 }
 
 fn lines(text: &str) -> Vec<Row> {
@@ -339,16 +334,22 @@ mod tests {
     }
 
     #[test]
-    fn a_table_is_read_with_any_delimiter_and_encoding() {
+    fn a_table_is_read_with_any_delimiter_in_utf_8_and_utf_16() {
         let expected = (vec![format!(r#"{OAK} ["Küche"]"#)], vec!["line 4".to_owned()]);
         for d in [",", ";", "\t"] {
             let text = format!("My list\nName{d}Link{d}Tags\nOak{d}\"{OAK}\"{d}Küche\nAsh{d}soon{d}\n{d}{d}\n");
             let utf_16: Vec<_> = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
-            for content in [text.as_bytes(), &utf_16, &WINDOWS_1252.encode(&text).0] {
+            for content in [text.as_bytes(), &utf_16] {
                 assert_eq!(found(content), expected, "{d:?}");
                 assert_eq!(read(content, false).unwrap().sites[0].title.as_deref(), Some("Oak"));
             }
         }
+    }
+
+    #[test]
+    fn a_list_in_a_code_page_is_refused_with_advice() {
+        let refused = read(b"https://a.example/k\xfcche", false).err().unwrap();
+        assert!(refused.contains("save the file as UTF-8"), "{refused}");
     }
 
     #[test]
