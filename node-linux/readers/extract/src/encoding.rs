@@ -4,14 +4,15 @@ use std::borrow::Cow;
 
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252, X_USER_DEFINED};
-use memchr::{memchr, memchr_iter, memmem};
+use html5gum::{
+    Span, Tokenizer,
+    emitters::callback::{CallbackEmitter, CallbackEvent},
+};
+use memchr::memchr;
 use url::Url;
 
 /// Most bytes, from the first that is not ASCII, that are used to guess an encoding.
 const GUESS_SIZE: usize = 256 * 1024;
-
-/// Elements whose content is text, even if it looks like a tag.
-const RAW_TEXT: &[&str] = &["script", "style", "title", "textarea", "xmp", "iframe", "noembed", "noframes"];
 
 /// The text of a page.
 #[derive(Debug)]
@@ -74,75 +75,55 @@ fn from_xml_declaration(body: &[u8]) -> Option<&'static Encoding> {
 }
 
 /// Returns the encoding of the first `meta` element that names one, anywhere in the page.
-fn from_meta(mut rest: &[u8]) -> Option<&'static Encoding> {
-    loop {
-        rest = rest.get(memchr(b'<', rest)? + 1..)?;
-        if rest.starts_with(b"!--") {
-            rest = rest.get(memmem::find(rest, b"-->")?..)?;
-            continue;
+fn from_meta(body: &[u8]) -> Option<&'static Encoding> {
+    let mut meta = None;
+    // The default emitter would collect all attributes of a tag, which can take many times the size of the page.
+    let mut emitter = CallbackEmitter::new(|event: CallbackEvent<'_>, _: Span<()>| {
+        match event {
+            CallbackEvent::OpenStartTag { name } => meta = (name == b"meta").then(Meta::default),
+            CallbackEvent::AttributeName { name } => meta.as_mut()?.attribute = name.to_vec(),
+            CallbackEvent::AttributeValue { value } => meta.as_mut()?.add_value(value),
+            CallbackEvent::CloseStartTag { .. } => return meta.take()?.encoding(),
+            _ => {}
         }
-        if !rest.first()?.is_ascii_alphabetic() {
-            continue;
-        }
-
-        let tag = take_until(&mut rest, |byte| byte.is_ascii_whitespace() || matches!(byte, b'/' | b'>'));
-        let mut charset = None;
-        let mut content = None;
-        let mut is_content_type = false;
-        while let Some((name, value)) = take_attribute(&mut rest) {
-            if name.eq_ignore_ascii_case(b"charset") {
-                charset = charset.or(Some(value));
-            } else if name.eq_ignore_ascii_case(b"content") {
-                content = content.or(Some(value));
-            } else if name.eq_ignore_ascii_case(b"http-equiv") {
-                is_content_type |= value.eq_ignore_ascii_case(b"content-type");
-            }
-        }
-        if tag.eq_ignore_ascii_case(b"meta") {
-            let from_content = || label_after(content.filter(|_| is_content_type)?, "charset");
-            if let Some(encoding) = charset.and_then(Encoding::for_label).or_else(from_content) {
-                return Some(encoding);
-            }
-        } else if RAW_TEXT.iter().any(|name| tag.eq_ignore_ascii_case(name.as_bytes())) {
-            let is_end = |&at: &usize| {
-                let name = rest.get(at + 1..).and_then(|it| it.strip_prefix(b"/")?.get(..tag.len()));
-                name.is_some_and(|name| name.eq_ignore_ascii_case(tag))
-            };
-            rest = rest.get(memchr_iter(b'<', rest).find(is_end)?..)?;
-        }
-    }
+        None
+    });
+    // The content of elements such as `script` is text, even if it looks like a tag.
+    emitter.naively_switch_states(true);
+    Tokenizer::new_with_emitter(body, emitter).flatten().next()
 }
 
-/// Takes the name and value of the next attribute; none at the end of the tag.
-fn take_attribute<'a>(rest: &mut &'a [u8]) -> Option<(&'a [u8], &'a [u8])> {
-    take_until(rest, |byte| !byte.is_ascii_whitespace() && byte != b'/');
-    if *rest.first()? == b'>' {
-        return None;
-    }
-    let name = take_until(rest, |byte| byte.is_ascii_whitespace() || matches!(byte, b'=' | b'/' | b'>'));
-    let Some(value) = rest.trim_ascii_start().strip_prefix(b"=") else { return Some((name, b"")) };
-    *rest = value.trim_ascii_start();
-    if let Some((&quote @ (b'"' | b'\''), quoted)) = rest.split_first() {
-        let end = memchr(quote, quoted).unwrap_or(quoted.len());
-        *rest = quoted.get(end + 1..).unwrap_or_default();
-        return Some((name, quoted.get(..end)?));
-    }
-    Some((name, take_until(rest, |byte| byte.is_ascii_whitespace() || byte == b'>')))
+/// The attributes of a `meta` element, as far as they are read.
+#[derive(Default)]
+struct Meta {
+    /// The name of the attribute whose value comes next.
+    attribute: Vec<u8>,
+    charset: Option<&'static Encoding>,
+    content: Option<&'static Encoding>,
+    is_content_type: bool,
 }
 
-fn take_until<'a>(rest: &mut &'a [u8], is_end: impl Fn(u8) -> bool) -> &'a [u8] {
-    let (taken, after) = rest.split_at(rest.iter().position(|&byte| is_end(byte)).unwrap_or(rest.len()));
-    *rest = after;
-    taken
+impl Meta {
+    fn add_value(&mut self, value: &[u8]) {
+        match self.attribute.as_slice() {
+            b"charset" => self.charset = self.charset.or(Encoding::for_label(value)),
+            b"content" => self.content = self.content.or(label_after(value, "charset")),
+            b"http-equiv" => self.is_content_type |= value.eq_ignore_ascii_case(b"content-type"),
+            _ => {}
+        }
+    }
+
+    fn encoding(self) -> Option<&'static Encoding> {
+        self.charset.or(self.content.filter(|_| self.is_content_type))
+    }
 }
 
 /// Returns the encoding in `name=label` or `name="label"`.
 fn label_after(text: &[u8], name: &str) -> Option<&'static Encoding> {
     let at = text.windows(name.len()).position(|window| window.eq_ignore_ascii_case(name.as_bytes()))?;
-    let mut rest = text.get(at + name.len()..)?.trim_ascii_start().strip_prefix(b"=")?;
-    let is_delimiter = |byte: u8| byte.is_ascii_whitespace() || matches!(byte, b'"' | b'\'' | b';');
-    take_until(&mut rest, |byte| !is_delimiter(byte));
-    Encoding::for_label(take_until(&mut rest, is_delimiter))
+    let rest = text.get(at + name.len()..)?.trim_ascii_start().strip_prefix(b"=")?;
+    let is_delimiter = |byte: &u8| byte.is_ascii_whitespace() || matches!(byte, b'"' | b'\'' | b';');
+    Encoding::for_label(rest.split(is_delimiter).find(|word| !word.is_empty())?)
 }
 
 /// Guesses the encoding of a text from its bytes, and from the domain that it came from.
