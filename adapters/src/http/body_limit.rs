@@ -9,6 +9,7 @@ use axum::{
     middleware::{FromFnLayer, Next, from_fn_with_state},
     response::{IntoResponse as _, Response},
 };
+use bytesize::ByteSize;
 use futures_util::future::BoxFuture;
 
 use super::problem::{Problem, has_other_type};
@@ -64,10 +65,6 @@ impl BodyLimit {
 
 impl fmt::Display for BodyLimit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.0 {
-            size if size.is_multiple_of(1 << 20) => write!(f, "{} MiB ({size} bytes)", size >> 20),
-            size if size.is_multiple_of(1 << 10) => write!(f, "{} KiB ({size} bytes)", size >> 10),
-            size => write!(f, "{size} bytes"),
-        }
+        write!(f, "{} ({} bytes)", ByteSize(self.0 as u64), self.0)
     }
 }

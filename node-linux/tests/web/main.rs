@@ -417,7 +417,7 @@ async fn a_file_is_stored_once_and_downloaded_as_it_was() {
     let again = browser().get(format!("{}/v1/files/{hash}/content", leader.url)).header("if-none-match", tag);
     assert_eq!(again.send().await.unwrap().status(), 304);
     let page = leader.html("/app/files").await;
-    assert!(page.contains("run 1.csv") && page.contains("160 KB"), "{page}");
+    assert!(page.contains("run 1.csv") && page.contains("160.0 kB"), "{page}");
 }
 
 #[tokio::test]

@@ -172,7 +172,7 @@ fn fill_slowly() {
 
         disk.fill_until(120 * MB);
         let mail = setup.mail_with("Problem: Disk space").await;
-        assert!(mail.text.contains("MB free, of 300 MB") && mail.text.contains("Free some space"), "{}", mail.text);
+        assert!(mail.text.contains("MB free, of 300.0 MB") && mail.text.contains("Free some space"), "{}", mail.text);
         publish_batch(1).await;
 
         disk.fill_until(30 * MB);

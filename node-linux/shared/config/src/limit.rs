@@ -2,6 +2,7 @@
 
 use std::{fmt, marker::PhantomData, time::Duration};
 
+use bytesize::{ByteSize, Unit};
 use serde::{
     Deserializer, Serializer,
     de::{Error, Visitor},
@@ -9,17 +10,16 @@ use serde::{
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 
-/// Units and their bytes.
-const UNITS: [(&str, u64); 9] = [
-    ("TB", 1_000_000_000_000),
-    ("GB", 1_000_000_000),
-    ("MB", 1_000_000),
-    ("kB", 1_000),
-    ("TiB", 1 << 40),
-    ("GiB", 1 << 30),
-    ("MiB", 1 << 20),
-    ("KiB", 1 << 10),
-    ("B", 1),
+/// The units in which a size is written. The first that fits exactly is used.
+const UNITS: [Unit; 8] = [
+    Unit::TeraByte,
+    Unit::GigaByte,
+    Unit::MegaByte,
+    Unit::KiloByte,
+    Unit::TebiByte,
+    Unit::GibiByte,
+    Unit::MebiByte,
+    Unit::KibiByte,
 ];
 
 /// A quantity that can have a limit.
@@ -53,23 +53,20 @@ impl Measure for u64 {
     const EXAMPLE: &str = "a size such as \"500MB\" or \"2GB\"";
 
     fn parse(text: &str) -> Result<Self, String> {
-        let digits = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
-        let (number, unit) = text.split_at(digits);
-        let unit = unit.trim_start();
-        let size = UNITS.iter().find(|(name, _)| name.eq_ignore_ascii_case(unit)).map(|(_, size)| *size);
-        let size = size.ok_or("expected a number with a unit: B, kB, MB, GB, TB, KiB, MiB, GiB or TiB")?;
-
-        // `1.5` is 15 / 10. The result is rounded up, because 0 would mean no limit.
-        let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-        let numerator: u64 = format!("{whole}{fraction}").parse().map_err(|_| "expected a number before the unit")?;
-        let denominator = fraction.chars().fold(1, |power: u128, _| power.saturating_mul(10));
-        let bytes = (u128::from(numerator) * u128::from(size)).div_ceil(denominator);
-        bytes.try_into().map_err(|_| "it is too large".to_owned())
+        // bytesize also takes a bare number, and `30m`, which here is an age.
+        match text.parse().ok().filter(|_| text.ends_with(['B', 'b'])) {
+            None => Err("expected a number with a unit: B, kB, MB, GB, TB, KiB, MiB, GiB or TiB".to_owned()),
+            Some(ByteSize(u64::MAX)) => Err("it is too large".to_owned()),
+            // Less than a byte must not become 0, which means no limit.
+            Some(ByteSize(0)) if text.contains(|char| matches!(char, '1'..='9')) => Ok(1),
+            Some(ByteSize(size)) => Ok(size),
+        }
     }
 
+    /// Formats the size exactly, so that it can be read again. bytesize's own format rounds.
     fn text(self) -> String {
-        let exact = UNITS.iter().find(|(_, size)| self.is_multiple_of(*size));
-        exact.map_or_else(|| format!("{self}B"), |(name, size)| format!("{}{name}", self / size))
+        let unit = UNITS.into_iter().find(|unit| self.is_multiple_of(unit.bytes())).unwrap_or(Unit::Byte);
+        format!("{}{}", self / unit.bytes(), unit.symbol())
     }
 }
 

@@ -12,6 +12,7 @@ use std::{
     time::Duration,
 };
 
+use bytesize::ByteSize;
 use symphony_adapters::unix_time::now_ms;
 use symphony_config::Config;
 use symphony_faults::{Fault, Subject, observe_every};
@@ -81,8 +82,8 @@ impl DiskWatch {
             if space.is_low(self.free_min, was_low) {
                 let Space { disk, size, free } = space;
                 let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
-                let cause =
-                    format!("The disk of {} on {host} has {} free, of {}.", folder.display(), text(free), text(size));
+                let [free, size] = [free, size].map(|bytes| ByteSize(bytes).display().si());
+                let cause = format!("The disk of {} on {host} has {free} free, of {size}.", folder.display());
                 // Managers that share a disk, as under Compose, share its notice. Each other disk gets its own.
                 let id = format!("disk-{disk:x}");
                 return Some(Fault::new(&id, Subject::Disk, "Disk space", &cause, REMEDY, now_ms()));
@@ -113,14 +114,6 @@ async fn measure(folder: PathBuf) -> Option<Space> {
     let lacks_inodes = counts.f_files > 0 && counts.f_favail == 0;
     let free = if lacks_inodes { 0 } else { bytes(counts.f_bavail) };
     Some(Space { disk: counts.f_fsid, size: bytes(counts.f_blocks), free })
-}
-
-/// Formats a size such as `380 MB` or `3.2 GB`.
-fn text(bytes: u64) -> String {
-    match bytes / MB {
-        megabytes @ ..1000 => format!("{megabytes} MB"),
-        megabytes => format!("{}.{} GB", megabytes / 1000, megabytes % 1000 / 100),
-    }
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! Formats the values of fields.
 
+use bytesize::ByteSize;
 use maud::{Markup, html};
 use serde_json::Value;
 use symphony_model::{
@@ -72,24 +73,9 @@ pub(crate) fn source(text: &str) -> Markup {
     }
 }
 
-/// Returns a size in bytes, KB, MB, GB or TB.
+/// Returns a size such as `1.5 MB`.
 pub(crate) fn size(bytes: u64) -> String {
-    const UNITS: [&str; 4] = ["KB", "MB", "GB", "TB"];
-    if bytes < 1000 {
-        return format!("{bytes} bytes");
-    }
-    let mut whole = bytes;
-    let mut tenths = 0;
-    let mut unit = "bytes";
-    for next in UNITS {
-        if whole < 1000 {
-            break;
-        }
-        tenths = whole % 1000 / 100;
-        whole /= 1000;
-        unit = next;
-    }
-    if whole < 10 && tenths > 0 { format!("{whole}.{tenths} {unit}") } else { format!("{whole} {unit}") }
+    ByteSize(bytes).display().si().to_string()
 }
 
 /// Returns a number with its digits in groups of three.
@@ -162,7 +148,7 @@ mod tests {
     #[test]
     fn sizes_and_counts_are_readable() {
         let shown: Vec<_> = [0, 999, 1_000, 1_550, 12_345, 67_108_864, u64::MAX].into_iter().map(size).collect();
-        assert_eq!(shown, ["0 bytes", "999 bytes", "1 KB", "1.5 KB", "12 KB", "67 MB", "18446744 TB"]);
+        assert_eq!(shown, ["0 B", "999 B", "1.0 kB", "1.6 kB", "12.3 kB", "67.1 MB", "18.4 EB"]);
         assert_eq!(count(1_234_567), "1,234,567");
     }
 
