@@ -1,6 +1,7 @@
 //! Patterns for the names and paths of files on the FTP server.
 
 use serde::{Deserialize, Serialize};
+use wildmatch::WildMatch;
 
 /// A pattern such as `*.csv` or `supplier/*/prices-??.csv`. Upper and lower case are the same.
 ///
@@ -55,30 +56,8 @@ impl From<PathPattern> for String {
     }
 }
 
-/// Compares from the left. After a mismatch, the latest `*` takes one more character.
 fn matches_name(pattern: &str, name: &str) -> bool {
-    let mut pattern = pattern.chars();
-    let mut name = name.chars();
-    let mut after_star = None;
-    loop {
-        let wanted = pattern.next();
-        if wanted == Some('*') {
-            after_star = Some((pattern.clone(), name.clone()));
-            continue;
-        }
-        match (wanted, name.next()) {
-            (None, None) => return true,
-            (Some(wanted), Some(found)) if wanted == '?' || wanted.to_lowercase().eq(found.to_lowercase()) => {}
-            _ => {
-                let Some((rest_of_pattern, rest_of_name)) = &mut after_star else { return false };
-                if rest_of_name.next().is_none() {
-                    return false;
-                }
-                pattern = rest_of_pattern.clone();
-                name = rest_of_name.clone();
-            }
-        }
-    }
+    WildMatch::new_case_insensitive(pattern).matches(name)
 }
 
 #[cfg(test)]
