@@ -7,6 +7,7 @@ use lettre::{
         header::{HeaderName, HeaderValue},
     },
 };
+use maud::Render as _;
 use sha2::{Digest as _, Sha256};
 
 use super::{MailError, MailSettings, MailSettingsError, OutgoingMail};
@@ -98,16 +99,7 @@ fn subject(text: String) -> HeaderValue {
 
 /// Returns the text as an HTML page, with all markup escaped.
 fn html(text: &str) -> String {
-    let mut escaped = String::with_capacity(text.len());
-    for char in text.chars() {
-        match char {
-            '&' => escaped.push_str("&amp;"),
-            '<' => escaped.push_str("&lt;"),
-            '>' => escaped.push_str("&gt;"),
-            '"' => escaped.push_str("&quot;"),
-            char => escaped.push(char),
-        }
-    }
+    let escaped = text.render().into_string();
     format!(
         "<!DOCTYPE html>\n<html><head><meta charset=\"utf-8\"></head>\n\
          <body><pre style=\"white-space: pre-wrap; font: inherit\">\n{escaped}</pre></body></html>\n"

@@ -99,7 +99,7 @@ pub(crate) fn not_found(catalogue: &Catalogue) -> String {
 }
 
 pub(crate) fn escape(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
+    maud::Render::render(text).into_string()
 }
 
 /// Returns links to the departments. They have no prices, which would go stale on a page that is not listed.
