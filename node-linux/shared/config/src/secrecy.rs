@@ -16,6 +16,9 @@ const SECTIONS: [&str; 10] =
 
 /// Returns an error without the secrets of the URLs that it quotes: accounts, queries, and the URLs of channels. These may
 /// stand under any key by mistake.
+///
+/// [`Redacted`](symphony_model::secret::Redacted) would also hide what the user needs to correct the mistake: an expected
+/// form such as `tgram://BOT_TOKEN/CHAT_ID`, and the end of a pattern such as `in/prices-??.csv`.
 pub fn without_secrets(error: &str) -> String {
     const QUOTES: [char; 2] = ['"', '\''];
     let error = without_accounts(error);

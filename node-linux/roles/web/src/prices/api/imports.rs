@@ -244,7 +244,7 @@ async fn store_products(web: &WebState, fence: &Token, sites: &[NewSite]) -> Res
 
 /// Names and checks a site, unless its URL is tracked.
 fn prepare(wanted: WantedSite, names: &mut SiteNames, config: &Config) -> Result<NewSite, Omission> {
-    let shown_url = urls::without_credentials(wanted.url());
+    let shown_url = urls::shown(wanted.url());
     let omit = |reason: String| Omission::new(&shown_url, reason);
     let refuse = |mistake: Mistake| Omission { key: mistake.key.clone(), ..omit(mistake.to_string()) };
     let url = names::page(wanted.url()).ok_or_else(|| omit("start: expected a list of addresses".into()))?;

@@ -114,7 +114,7 @@ impl Backup {
         let mut left_out = Vec::new();
         for watch in self.watches.values() {
             let mut omitted = Vec::new();
-            let what = urls::without_credentials(at(watch, "/url").as_str().unwrap_or_default());
+            let what = urls::shown(at(watch, "/url").as_str().unwrap_or_default());
             match self.site(watch, &mut omitted) {
                 Ok(site) => sites.push(site),
                 Err(reason) => left_out.push(Omission::new(&what, reason)),

@@ -6,7 +6,7 @@ use csv::StringRecord;
 use serde_json::json;
 use symphony_adapters::text::decode;
 use symphony_config::page_url;
-use symphony_model::definition::RuleTable;
+use symphony_model::{definition::RuleTable, secret::without_accounts};
 use url::Url;
 
 use super::{IMPORTED_MAX, Omission, WantedSite};
@@ -97,12 +97,9 @@ fn without_punctuation(word: &str) -> &str {
     }
 }
 
-/// Returns a URL that can be shown.
-pub(super) fn without_credentials(address: &str) -> String {
-    let Ok(mut url) = Url::parse(address) else { return quoted(address) };
-    // Only URLs without a host refuse, and they have no account.
-    let _ = (url.set_username(""), url.set_password(None));
-    url.into()
+/// Returns a URL for a report, without its account. The query stays, because it may be what names the product.
+pub(super) fn shown(address: &str) -> String {
+    Url::parse(address).map_or_else(|_| quoted(&without_accounts(address)), |url| without_accounts(url.as_str()))
 }
 
 /// Returns the rule for any fall of the price, and for the return to stock.
@@ -350,6 +347,12 @@ mod tests {
     fn a_list_in_a_code_page_is_refused_with_advice() {
         let refused = read(b"https://a.example/k\xfcche", false).err().unwrap();
         assert!(refused.contains("save the file as UTF-8"), "{refused}");
+    }
+
+    #[test]
+    fn a_report_shows_no_account() {
+        assert_eq!(shown("https://me:hush hush@a.example/?id=7"), "https://[secret]@a.example/?id=7");
+        assert_eq!(shown("https://me:hu/sh@a.example/"), "https://[secret]@a.example/");
     }
 
     #[test]
