@@ -49,6 +49,7 @@ pub mod free_pages;
 pub mod ftp;
 #[cfg(feature = "ftp")]
 pub mod ftp_server;
+pub mod host;
 #[cfg(feature = "http")]
 pub mod http;
 #[cfg(all(feature = "netlink", not(target_os = "macos")))]

@@ -15,7 +15,7 @@ use super::{
     server::{Login, SmtpServer, TlsClient, TlsMode, is_full_domain},
     xoauth2::{TokenLogin, TokenSource},
 };
-use crate::tls::Tls;
+use crate::{host::is_loopback, tls::Tls};
 
 /// Where mails are sent or written to.
 pub(super) enum Route {
@@ -142,10 +142,6 @@ fn encryption(url: &Url, host: &str) -> Result<Encryption, MailSettingsError> {
         (_, Some(_)) => Err(invalid("tls= must be required or none")),
         (scheme, None) => Err(invalid(format!("{scheme}: cannot send mails"))),
     }
-}
-
-fn is_loopback(host: &str) -> bool {
-    matches!(host, "localhost" | "127.0.0.1" | "[::1]")
 }
 
 #[cfg(test)]

@@ -13,6 +13,8 @@ use percent_encoding::percent_decode_str;
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use url::form_urlencoded;
 
+use crate::host::is_loopback;
+
 /// The value of `sslrootcert` that stands for the public authorities.
 pub(super) const SYSTEM_AUTHORITIES: &str = "system";
 
@@ -119,9 +121,10 @@ impl PostgresUrl {
 impl Host {
     /// Returns whether the server is on this machine.
     pub(in crate::sql) fn is_local(&self) -> bool {
-        self.address.as_ref().or(self.name.as_ref()).is_none_or(|name| {
-            name == "localhost" || name.starts_with(['/', '@']) || name.parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
-        })
+        self.address
+            .as_ref()
+            .or(self.name.as_ref())
+            .is_none_or(|name| name.starts_with(['/', '@']) || is_loopback(name))
     }
 }
 

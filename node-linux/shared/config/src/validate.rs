@@ -268,7 +268,7 @@ fn tls(check: &mut Check<'_>, config: &Config) {
     let ftp_tls = Path::new("ftp", "tls");
     let address = FtpAddress::new(&config.ftp.address);
     let is_plain = config.ftp.tls == FtpTls::None && !address.is_implicit;
-    let is_open = is_plain && !check.is_set(&ftp_tls) && !text::is_loopback(address.host());
+    let is_open = is_plain && !check.is_set(&ftp_tls) && !symphony_adapters::host::is_loopback(address.host());
     let message = "goes unencrypted although [tls] is set: set it to \"required\", or to \"none\" to insist";
     check.require(!is_open, &ftp_tls, message);
 }

@@ -5,9 +5,10 @@
 //! pulse that the leader reports over HTTP. If the leader cannot be asked or reports none, the fence in the follower's
 //! database must at least name that leader and its term.
 
-use std::{collections::BTreeSet, net::IpAddr, time::Duration};
+use std::{collections::BTreeSet, time::Duration};
 
 use serde::Deserialize;
+use symphony_adapters::host::is_loopback;
 use symphony_client::WebClient;
 use symphony_cluster::operate::Cluster;
 use symphony_config as config;
@@ -78,7 +79,6 @@ pub(crate) fn warn_of_separate_files(database: &Store, node: &config::Node) {
     let voters = node.members.iter().filter(|member| member.kind == MemberKind::Voter);
     let hosts =
         voters.filter_map(|member| member.address.rsplit_once(':')).map(|(host, _)| host.trim_matches(['[', ']']));
-    let is_loopback = |host: &str| host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
     let machines: BTreeSet<_> = hosts.map(|host| if is_loopback(host) { "localhost" } else { host }).collect();
     if database.is_sqlite() && machines.len() > 1 {
         tracing::warn!(

@@ -30,12 +30,6 @@ pub(super) fn leaves_encryption_open(text: &str) -> bool {
     PostgresUrl::parse(text).is_ok_and(|url| url.leaves_encryption_open())
 }
 
-/// Returns whether `host` is this machine.
-pub(super) fn is_loopback(host: &str) -> bool {
-    let address = host.trim_start_matches('[').trim_end_matches(']');
-    host == "localhost" || address.parse::<std::net::IpAddr>().is_ok_and(|address| address.is_loopback())
-}
-
 /// Checks the URL of a broker, in which commas may separate several hosts.
 pub(super) fn broker_url(text: &str) -> Result<(), String> {
     let check = |text: &str| url(text, &["amqp", "amqps"], &["sqlite"]);
