@@ -1,12 +1,25 @@
-//! Secrets: the access rights of their files, and the characters that do not belong in them.
+//! Secrets: new ones, the access rights of their files, and the characters that do not belong in them.
+
+use std::io;
 
 use rustix::fs::Mode;
+use zeroize::Zeroizing;
+
+/// The usual number of random bytes in a token or a code.
+pub const TOKEN_SIZE: usize = 16;
 
 /// Permissions that a secret's file must not have.
 const FORBIDDEN: u32 = 0o077;
 
 /// The same for a file of root, which its group may read.
 const FORBIDDEN_FOR_ROOT: u32 = 0o037;
+
+/// Returns `size` random bytes as hexadecimal digits, which need no quoting in URLs and shells.
+pub fn random_secret(size: usize) -> io::Result<String> {
+    let mut bytes = Zeroizing::new(vec![0; size]);
+    getrandom::fill(&mut bytes).map_err(io::Error::other)?;
+    Ok(hex::encode(&*bytes))
+}
 
 /// Returns whether others than the owner can access a secret's file.
 ///

@@ -15,6 +15,7 @@ use std::{
 };
 
 use clap::Args;
+use symphony_adapters::secret::random_secret;
 use symphony_cluster::keys::{self, KeyFileError};
 use thiserror::Error;
 use zeroize::Zeroizing;
@@ -162,7 +163,7 @@ struct Secrets {
 impl Secrets {
     /// Reads the secrets in the folder, and makes the missing ones.
     fn load(folder: &mut Folder) -> Result<Self, InitError> {
-        let mut secret = |name: &str| folder.read_or_make(name, || random_secret().map(|secret| secret.to_string()));
+        let mut secret = |name: &str| folder.read_or_make(name, || random_secret(SECRET_SIZE));
         let api_token = secret("api.token")?;
         let broker = secret("broker.password")?;
         let publisher = secret("publisher.password")?;
@@ -236,13 +237,6 @@ impl Secrets {
             _ => Vec::new(),
         })
     }
-}
-
-/// Returns hexadecimal digits, which need no quoting in URLs and shells.
-fn random_secret() -> io::Result<Zeroizing<String>> {
-    let mut bytes = Zeroizing::new([0; SECRET_SIZE]);
-    getrandom::fill(&mut *bytes).map_err(io::Error::other)?;
-    Ok(Zeroizing::new(hex::encode(*bytes)))
 }
 
 fn io_error(path: &Path) -> impl Fn(io::Error) -> InitError {

@@ -8,11 +8,14 @@ use std::{
     time::Duration,
 };
 
-use symphony_adapters::ftp_server::FtpServer;
+use symphony_adapters::{
+    ftp_server::FtpServer,
+    secret::{TOKEN_SIZE, random_secret},
+};
 use symphony_cluster::{election::ElectionError, keys};
 use symphony_config as config;
 use symphony_config::{Config, Member, MemberKind, Secret};
-use symphony_routes::{PipelineError, access::random_secret};
+use symphony_routes::PipelineError;
 use symphony_service::{ServiceError, listen};
 use tokio::net::{TcpListener, TcpSocket};
 
@@ -104,7 +107,7 @@ impl Plan {
         }
 
         choose_servers(&mut config, data, servers);
-        config.api.token = Secret::from(random_secret().map_err(ServiceError::system("get random bytes"))?);
+        config.api.token = Secret::from(random_secret(TOKEN_SIZE).map_err(ServiceError::system("get random bytes"))?);
         let ftp = plan_ftp(&mut config, data, ports.ftp).await?;
 
         let addresses = Addresses {
@@ -168,7 +171,8 @@ fn choose_servers(config: &mut Config, data: &Path, servers: &[OwnServer]) {
 
 /// Binds the FTP server, and gives its account to the scraper and the manager.
 async fn plan_ftp(config: &mut Config, data: &Path, port: u16) -> Result<FtpServer, LaunchError> {
-    config.ftp_server.password = Secret::from(random_secret().map_err(ServiceError::system("get random bytes"))?);
+    config.ftp_server.password =
+        Secret::from(random_secret(TOKEN_SIZE).map_err(ServiceError::system("get random bytes"))?);
     config.ftp_server.root = data.join("ftp");
     config.ftp_server.passive_port_min = 0;
     config.ftp_server.passive_port_max = 0;

@@ -2,9 +2,9 @@
 
 use std::{fs, io, path::Path, time::Duration};
 
+use symphony_adapters::secret::{TOKEN_SIZE, random_secret};
 use symphony_cluster::{election::ElectionError, keys};
 use symphony_config::{Config, Database, Ftp, Loaded, Node, Secret};
-use symphony_routes::access::random_secret;
 
 use crate::{
     data_folder::{self, DATABASE_FILE, QUEUE_FILE, SERVE_STATE_FILE, TOKEN_FILE},
@@ -69,7 +69,7 @@ pub(super) fn provide_secrets(config: &mut Config, folder: &Path) -> Result<(), 
     }
     let token = match fs::read_to_string(folder.join(TOKEN_FILE)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            let token = random_secret().map_err(data_folder::unusable(folder))?;
+            let token = random_secret(TOKEN_SIZE).map_err(data_folder::unusable(folder))?;
             data_folder::write(folder, TOKEN_FILE, &token)?;
             token
         }

@@ -17,7 +17,7 @@ pub mod session;
 #[cfg(test)]
 mod tests;
 
-use std::{io, net::SocketAddr, time::Duration};
+use std::{net::SocketAddr, time::Duration};
 
 use axum::{
     Router,
@@ -26,7 +26,10 @@ use axum::{
     middleware::{self, Next},
     response::{IntoResponse as _, Redirect, Response},
 };
-use symphony_adapters::http::{Bearer, BodyLimit, Health, Listener, Problem};
+use symphony_adapters::{
+    http::{Bearer, BodyLimit, Health, Listener, Problem},
+    secret::{TOKEN_SIZE, random_secret},
+};
 use symphony_config::Config;
 use symphony_notify::encoded;
 use symphony_store::{CredentialKind, DatabaseError, Store};
@@ -105,7 +108,7 @@ pub fn with_host_policy(listener: Listener, config: &Config) -> Listener {
 
 /// Deletes the password, and ends all logins. Returns the path of a link that sets a new one, once.
 pub async fn reset_password(database: &Store) -> Result<String, DatabaseError> {
-    let code = random_secret().map_err(|error| DatabaseError::Unavailable(error.to_string()))?;
+    let code = random_secret(TOKEN_SIZE).map_err(|error| DatabaseError::Unavailable(error.to_string()))?;
     database.reset_password(&code, INVITATION_LIFETIME).await?;
     Ok(format!("/app/password?code={code}"))
 }
@@ -113,13 +116,6 @@ pub async fn reset_password(database: &Store) -> Result<String, DatabaseError> {
 /// Returns the token with which managers ask scrapers for previews. It does not reveal the API token.
 pub fn preview_token(api_token: &Bearer) -> String {
     api_token.sign("previews")
-}
-
-/// Returns 128 random bits in hexadecimal.
-pub fn random_secret() -> io::Result<String> {
-    let mut bytes = [0; 16];
-    getrandom::fill(&mut bytes).map_err(io::Error::other)?;
-    Ok(hex::encode(bytes))
 }
 
 /// Adds the outage page, and the base path of all links.

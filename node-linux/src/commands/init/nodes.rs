@@ -8,7 +8,7 @@ use std::{
 
 use symphony_cluster::keys;
 
-use super::{Folder, InitError, io_error, random_secret};
+use super::{Folder, InitError, SECRET_SIZE, io_error, random_secret};
 
 /// The search for free ports usually begins here.
 pub(super) const FIRST_PORT: u16 = 7401;
@@ -32,7 +32,7 @@ pub(super) fn write(out: &Path, count: u8, first_port: u16) -> Result<String, In
             return Err(InitError::Exists(folder.path(&name)));
         }
     }
-    folder.read_or_make("api.token", || random_secret().map(|secret| secret.to_string()))?;
+    folder.read_or_make("api.token", || random_secret(SECRET_SIZE))?;
     if !folder.has("cluster.keys")? {
         keys::generate(&folder.path("cluster.keys"))?;
     }

@@ -1,6 +1,9 @@
 //! Runs the [`Reporter`] of this manager, with its receivers, the web nodes, the database and the state file.
 
-use symphony_adapters::unix_time::now_ms;
+use symphony_adapters::{
+    secret::{TOKEN_SIZE, random_secret},
+    unix_time::now_ms,
+};
 use symphony_client::WebClient;
 use symphony_config::Config;
 use symphony_faults::{
@@ -8,7 +11,6 @@ use symphony_faults::{
     stages::{SOURCE_TIMEOUT, within},
 };
 use symphony_model::alert::Notice;
-use symphony_routes::access::random_secret;
 use tokio_util::sync::CancellationToken;
 
 use super::{FaultWatch, delivery::Delivery, memory::Memory};
@@ -72,7 +74,7 @@ impl Reporting {
         self.delivery.set_destinations(state.destinations);
         self.delivery.restore(state.waiting);
 
-        let name = random_secret().unwrap_or_else(|_| now_ms().to_string());
+        let name = random_secret(TOKEN_SIZE).unwrap_or_else(|_| now_ms().to_string());
         Reporter::new(self.watch.log.clone(), name, self.public_url.clone(), state.unsaved_faults)
     }
 }

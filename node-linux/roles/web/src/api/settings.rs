@@ -10,13 +10,13 @@ use axum::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
-use symphony_adapters::http::Problem;
+use symphony_adapters::{
+    http::Problem,
+    secret::{TOKEN_SIZE, random_secret},
+};
 use symphony_config::Mistake;
 use symphony_notify::preferences::{General, MailServer};
-use symphony_routes::{
-    access::{self, TOKEN_PREFIX},
-    problem::read_failed,
-};
+use symphony_routes::{access::TOKEN_PREFIX, problem::read_failed};
 use symphony_service::{
     Routes,
     format::{request::JsonBody, unknown::Parsed},
@@ -174,7 +174,7 @@ async fn add_token(
     JsonBody(TokenRequest { name }): JsonBody<TokenRequest>,
 ) -> Result<Json<NewToken>, Problem> {
     check_name(&name)?;
-    let secret = access::random_secret().map_err(|error| Problem::unavailable(error.to_string(), RETRY_AFTER))?;
+    let secret = random_secret(TOKEN_SIZE).map_err(|error| Problem::unavailable(error.to_string(), RETRY_AFTER))?;
     let secret = format!("{TOKEN_PREFIX}{secret}");
     match web.database.add_token(&secret, &name).await.map_err(|error| read_failed(&error))? {
         true => Ok(Json(NewToken { token: secret })),

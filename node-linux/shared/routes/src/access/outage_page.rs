@@ -12,15 +12,18 @@ use axum::{
     response::{Html, IntoResponse as _, Response},
 };
 use maud::{DOCTYPE, Markup, PreEscaped, html};
-use symphony_adapters::http::{
-    Bearer, Health, Problem,
-    problem::{self, from_plain},
-    server::REQUEST_TIMEOUT,
+use symphony_adapters::{
+    http::{
+        Bearer, Health, Problem,
+        problem::{self, from_plain},
+        server::REQUEST_TIMEOUT,
+    },
+    secret::{TOKEN_SIZE, random_secret},
 };
 use symphony_faults::{DATABASE, Subject, stages::DATABASE_ADVICE};
 use tokio::time::timeout;
 
-use super::{disclosure::Reader, is_page, random_secret};
+use super::{disclosure::Reader, is_page};
 use crate::prose::{capitalized, prose};
 
 const STYLE: &str = include_str!("outage_page.css");
@@ -130,7 +133,7 @@ impl Outage {
 
     fn respond(&self, status: StatusCode, asked: Asked) -> Response {
         // Without a nonce, the page only lacks its style.
-        let nonce = random_secret().unwrap_or_default();
+        let nonce = random_secret(TOKEN_SIZE).unwrap_or_default();
         let policy = format!(
             "default-src 'none'; style-src 'nonce-{nonce}'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
         );

@@ -18,10 +18,12 @@ use axum::{
 use futures_util::future::BoxFuture;
 use maud::{Markup, html};
 use serde::Deserialize;
-use symphony_adapters::http::Problem;
+use symphony_adapters::{
+    http::Problem,
+    secret::{TOKEN_SIZE, random_secret},
+};
 use symphony_model::preview::PreviewProgress;
 use symphony_notify::many;
-use symphony_routes::access::random_secret;
 use symphony_service::preview_events::ProgressSender;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -126,7 +128,7 @@ impl Jobs {
     /// Adds a job, if need be in the place of the oldest that has ended. Returns its id.
     fn insert(&self, job: Job) -> Result<String, Problem> {
         let unavailable = |detail: &str| Problem::new(StatusCode::SERVICE_UNAVAILABLE).with_detail(detail);
-        let id = random_secret().map_err(|error| unavailable(&error.to_string()))?;
+        let id = random_secret(TOKEN_SIZE).map_err(|error| unavailable(&error.to_string()))?;
         let mut jobs = self.lock();
         if jobs.len() >= PREVIEW_JOBS_MAX {
             let ended = jobs.iter().filter(|(_, job)| job.result.is_some());
