@@ -12,6 +12,14 @@ pub use self::{
 };
 use crate::item::Item;
 
+/// Returns the first `len_max` characters of a text, with `…` after them if there are more.
+pub fn shorten(text: &str, len_max: usize) -> String {
+    match text.char_indices().nth(len_max) {
+        Some((end, _)) => format!("{}…", text.split_at(end).0.trim_end()),
+        None => text.to_owned(),
+    }
+}
+
 /// Returns FNV-1a with 64 bits. Unlike the hash of the standard library, it is the same in every release.
 pub fn fnv(bytes: &[u8]) -> u64 {
     bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, &byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))

@@ -2,6 +2,7 @@
 
 use std::io;
 
+use symphony_model::text::shorten;
 use thiserror::Error;
 
 /// A sentence with the reason and the remedy.
@@ -40,8 +41,5 @@ pub(crate) fn quoted<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> Strin
 
 /// Returns as much of a text from the file as a message shows.
 pub(crate) fn excerpt(text: &str) -> String {
-    match text.char_indices().nth(60) {
-        Some((end, _)) => format!("{}…", text.split_at(end).0),
-        None => text.to_owned(),
-    }
+    shorten(text, 60)
 }

@@ -5,7 +5,7 @@ use symphony_model::{alert::Envelope, notice::NewFiles, records::MailText};
 use crate::{
     Notices,
     draft::{Draft, Note},
-    text::{many, shorten},
+    text::{many, short_line},
 };
 
 /// Longest path, in characters.
@@ -16,7 +16,7 @@ impl Notices {
     pub fn new_files(&self, NewFiles { count, first_paths }: &NewFiles) -> (MailText, Envelope) {
         let files = many(*count, "new file");
         let mut paragraphs = vec![format!("Symphony has stored {files} since its last mail about files.")];
-        paragraphs.extend(first_paths.iter().map(|path| shorten(path, PATH_LEN_MAX)));
+        paragraphs.extend(first_paths.iter().map(|path| short_line(path, PATH_LEN_MAX)));
         let unlisted = count.saturating_sub(first_paths.len() as u64);
         paragraphs.extend((unlisted > 0).then(|| format!("And {}.", many(unlisted, "more file"))));
 

@@ -22,7 +22,7 @@ use symphony_model::{
     item::Money,
 };
 
-use crate::text::{format_money, shorten};
+use crate::text::{format_money, short_line};
 
 /// Longest title, and longest value of a field, in characters.
 const TITLE_LEN_MAX: usize = 80;
@@ -49,7 +49,7 @@ impl<'a> Line<'a> {
     /// Returns the title of the item, or its URL if it has no title.
     pub(crate) fn title(&self) -> String {
         let ChangedValues { title, url, .. } = &self.change.values;
-        shorten(if title.trim().is_empty() { url } else { title }, TITLE_LEN_MAX)
+        short_line(if title.trim().is_empty() { url } else { title }, TITLE_LEN_MAX)
     }
 
     /// Returns what has happened to the item, the most important part first.
@@ -130,7 +130,7 @@ impl<'a> Line<'a> {
         let parts_before_count = parts.len().max(PARTS_MAX - 1);
 
         if let Some(old_title) = &values.old_title {
-            parts.push(format!("renamed from “{}”", shorten(old_title, TITLE_LEN_MAX)));
+            parts.push(format!("renamed from “{}”", short_line(old_title, TITLE_LEN_MAX)));
         }
         for (path, field) in values.differences() {
             if !self.is_mentioned(&path, field) {
@@ -167,7 +167,7 @@ impl fmt::Display for Line<'_> {
 
 /// Returns a field with its old and its new value, such as "temperature 28 → 31.5".
 fn describe_change(path: &str, field: ValueChange<'_>) -> String {
-    let path = shorten(path, VALUE_LEN_MAX);
+    let path = short_line(path, VALUE_LEN_MAX);
     let old = short_value(field.old);
     let new = short_value(field.new);
 
@@ -177,11 +177,11 @@ fn describe_change(path: &str, field: ValueChange<'_>) -> String {
 
 /// Returns a field with its value, such as "temperature 31.5".
 fn describe_field(path: &str, value: Option<&Value>) -> String {
-    format!("{} {}", shorten(path, VALUE_LEN_MAX), short_value(value))
+    format!("{} {}", short_line(path, VALUE_LEN_MAX), short_value(value))
 }
 
 fn short_value(value: Option<&Value>) -> String {
-    shorten(&format_value(value), VALUE_LEN_MAX)
+    short_line(&format_value(value), VALUE_LEN_MAX)
 }
 
 /// Returns a value for people: a text without quotation marks, an array as "a / b", and money as "€5".

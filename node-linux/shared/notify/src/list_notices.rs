@@ -10,7 +10,7 @@ use crate::{
     Notices,
     draft::{Draft, Note},
     many,
-    text::shorten,
+    text::short_line,
 };
 
 /// Most bad rows that a mail names.
@@ -106,7 +106,7 @@ impl Notices {
             label: "Problems",
             url: self.link("/app/problems"),
         }));
-        let subject = format!("{} {description} ({})", shorten(list.file_name(), 80), settings.name);
+        let subject = format!("{} {description} ({})", short_line(list.file_name(), 80), settings.name);
         let reason = format!("Symphony sent this because {} belongs to the feed \"{}\".", list.path, settings.name);
         Some(Draft { subject, paragraphs, notes, reason, ..Draft::default() }.into_notice())
     }

@@ -17,7 +17,7 @@ use crate::{
     draft::{Draft, Entry, Note},
     escape,
     line::{Line, ranking},
-    text::{encoded, many, shorten},
+    text::{encoded, many, short_line},
     verdict::{self, VerdictsById},
 };
 
@@ -100,7 +100,7 @@ impl Notices {
                 draft.notes.push(Note { text, label: "Sites", url: self.link("/app/sites") });
             }
             if !result.reports.is_empty() {
-                let text = format!("Reports of this run: {}.", shorten(&result.reports.join(", "), FINDING_LEN_MAX));
+                let text = format!("Reports of this run: {}.", short_line(&result.reports.join(", "), FINDING_LEN_MAX));
                 draft.notes.push(Note { text, label: "Files", url: self.link("/app/files?reports=true") });
             }
         }
@@ -110,10 +110,10 @@ impl Notices {
     /// Returns the notice about a site that has broken or recovered with this result.
     pub fn site_condition(&self, site: &str, result: &RunResult) -> Notice {
         let breaking = result.findings.iter().filter(|finding| finding.broken).take(FINDINGS_MAX);
-        let problems: Vec<_> = breaking.map(|finding| shorten(&finding.text, FINDING_LEN_MAX)).collect();
+        let problems: Vec<_> = breaking.map(|finding| short_line(&finding.text, FINDING_LEN_MAX)).collect();
         let (subject, intro) = match problems.first() {
             Some(first) => (
-                format!("{site} cannot be read: {}", shorten(first, 100)),
+                format!("{site} cannot be read: {}", short_line(first, 100)),
                 format!("The scraper cannot read {site}. Its items stay as they are stored, so changes go unnoticed."),
             ),
             None => (
@@ -154,7 +154,7 @@ impl Notices {
         let subject = match first_line {
             Some(first_line) if total == 1 => first_line,
             Some(first_line) if begins_with_verdict || !is_all_new(changes) => {
-                format!("{}, and {}", shorten(&first_line, SUBJECT_LINE_LEN_MAX), many(total - 1, "more change"))
+                format!("{}, and {}", short_line(&first_line, SUBJECT_LINE_LEN_MAX), many(total - 1, "more change"))
             }
             // Among items that are all new, the first is no more important than the others.
             _ => many(total, "new item"),

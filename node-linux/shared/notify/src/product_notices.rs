@@ -12,7 +12,7 @@ use symphony_prices::watchlist::{HealthNotice, ProductView};
 use crate::{
     draft::{Draft, Entry, Note},
     notices::{FINDING_LEN_MAX, LISTED_MAX, Notices},
-    text::{encoded, many, shorten},
+    text::{encoded, many, short_line},
 };
 
 /// Longest title, in characters.
@@ -32,7 +32,7 @@ pub fn product_page(name: &str) -> String {
 impl Notices {
     /// Returns a notice about a product. It also names those `others` that have the same problem.
     pub fn product_health(&self, notice: HealthNotice, product: &ProductView, others: &[ProductView]) -> Notice {
-        let title = shorten(&product.title, TITLE_LEN_MAX);
+        let title = short_line(&product.title, TITLE_LEN_MAX);
         let shop = &product.shop;
         let cause = |product: &ProductView| product.problem.as_ref().map(|problem| problem.cause);
         let mut affected = vec![product];
@@ -79,7 +79,7 @@ impl Notices {
     /// Returns the notice about tracked products that a run could not read, although their site works.
     pub fn unread_products(&self, site: &str, items: &[&Item], result: &RunResult) -> Notice {
         let entry = |item: &&Item| Entry {
-            title: shorten(if item.title.trim().is_empty() { &item.url } else { &item.title }, 80),
+            title: short_line(if item.title.trim().is_empty() { &item.url } else { &item.title }, 80),
             description: "its page fails, or no longer shows it".to_owned(),
             site: site.to_owned(),
             url: item.url.clone(),
@@ -91,7 +91,7 @@ impl Notices {
             [entry] => entry.title.clone(),
             _ => many(items.len() as u64, "tracked product"),
         };
-        let findings = result.findings.iter().take(3).map(|finding| shorten(&finding.text, FINDING_LEN_MAX));
+        let findings = result.findings.iter().take(3).map(|finding| short_line(&finding.text, FINDING_LEN_MAX));
         let intro = format!("The rest of {site} works. Until this is repaired, no alert tells of a new price.");
         let draft = Draft {
             subject: format!("{what} can no longer be read ({site})"),
@@ -133,7 +133,7 @@ impl Notices {
     fn possible_sales(&self, product: &ProductView, others: &[ProductView]) -> Draft {
         let found = |product: &ProductView| product.problem.as_ref().map(|it| it.detail.clone()).unwrap_or_default();
         let entry = |product: &ProductView| Entry {
-            title: shorten(&product.title, TITLE_LEN_MAX),
+            title: short_line(&product.title, TITLE_LEN_MAX),
             description: match &product.price {
                 Some(price) => format!("last at {price}; in doubt, its page now shows {}", found(product)),
                 None => format!("in doubt, its page now shows {}", found(product)),
@@ -164,7 +164,7 @@ impl Notices {
     /// Returns a draft about products that have the same kind of problem.
     fn problems(&self, subject: String, products: &[&ProductView]) -> Draft {
         let entry = |product: &&ProductView| Entry {
-            title: shorten(&product.title, TITLE_LEN_MAX),
+            title: short_line(&product.title, TITLE_LEN_MAX),
             description: product.problem.as_ref().map(|problem| problem.text.clone()).unwrap_or_default(),
             site: product.shop.clone(),
             url: product.url.clone(),

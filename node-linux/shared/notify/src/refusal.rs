@@ -6,7 +6,7 @@ use reqwest::header::{DATE, HeaderMap, RETRY_AFTER};
 use serde_json::Value;
 use symphony_model::secret::PLACEHOLDER;
 
-use crate::{encoded, text::shorten};
+use crate::{encoded, text::short_line};
 
 /// Longest reason, in characters.
 const REASON_LEN_MAX: usize = 300;
@@ -33,7 +33,7 @@ pub(crate) fn reason(body: &str, secrets: &[String]) -> Option<String> {
     for secret in secrets.iter().filter(|secret| secret.len() >= SECRET_LEN_MIN) {
         text = text.replace(secret, PLACEHOLDER);
     }
-    Some(shorten(&text, REASON_LEN_MAX)).filter(|text| !text.is_empty())
+    Some(short_line(&text, REASON_LEN_MAX)).filter(|text| !text.is_empty())
 }
 
 /// Returns the pause of `Retry-After` (RFC 9110, 10.2.3), or the one in the body of Discord, Telegram or Matrix.

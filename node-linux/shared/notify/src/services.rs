@@ -23,7 +23,7 @@ use symphony_model::{
 };
 
 use self::content::{Body, Content, Line};
-use crate::{escape, text::shorten};
+use crate::{escape, text::short_line};
 
 /// Longest title and longest line, in characters. Slack takes a title of 150, and one line with its link fits everywhere.
 const TITLE_LEN_MAX: usize = 140;
@@ -93,7 +93,7 @@ fn longest_fitting(destination: &Destination, message: &Message) -> Value {
 
 /// Shortens a text, and escapes it if the service reads markup.
 fn safe_text(service: Service, text: &str, len_max: usize) -> String {
-    let line = shorten(&text.replace(is_mark, ""), len_max);
+    let line = short_line(&text.replace(is_mark, ""), len_max);
     if matches!(service, Service::Ntfy | Service::Gotify | Service::Pushover) { line } else { escape::text(&line) }
 }
 

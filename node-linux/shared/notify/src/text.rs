@@ -1,6 +1,9 @@
 //! Small helpers for the text of notices: plurals, money, URL encoding and shortening.
 
-use symphony_model::{item::Money, text::with_separators};
+use symphony_model::{
+    item::Money,
+    text::{shorten, with_separators},
+};
 use url::form_urlencoded::byte_serialize;
 
 /// Longest amount of money, in characters.
@@ -31,13 +34,12 @@ pub(crate) fn format_money(money: &Money) -> String {
         _ => money.amount.as_str(),
     };
     let money = Money { amount: amount.to_owned(), currency: money.currency.clone() };
-    shorten(&money.to_string(), MONEY_LEN_MAX)
+    short_line(&money.to_string(), MONEY_LEN_MAX)
 }
 
 /// Returns the start of a text, in one line.
-pub(crate) fn shorten(text: &str, len_max: usize) -> String {
+pub(crate) fn short_line(text: &str, len_max: usize) -> String {
     let words = text.split(|char: char| char.is_whitespace() || char.is_control()).filter(|word| !word.is_empty());
-    let mut chars = words.flat_map(|word| [' '].into_iter().chain(word.chars())).skip(1);
-    let start: String = chars.by_ref().take(len_max).collect();
-    if chars.next().is_some() { format!("{}…", start.trim_end()) } else { start }
+    let chars = words.flat_map(|word| [' '].into_iter().chain(word.chars())).skip(1);
+    shorten(&chars.take(len_max.saturating_add(1)).collect::<String>(), len_max)
 }

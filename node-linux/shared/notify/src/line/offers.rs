@@ -11,7 +11,7 @@ use symphony_model::{
 };
 
 use super::{Line, VALUE_LEN_MAX};
-use crate::text::{format_money, shorten};
+use crate::text::{format_money, short_line};
 
 /// Returns the parts with which the description of an offer begins, such as "back in stock" and "€5".
 pub(super) fn first_parts(line: &Line<'_>) -> Vec<String> {
@@ -89,7 +89,7 @@ fn describe_price_change(old: &Money, new: &Money) -> String {
 
 /// Returns the name of the price's field and a space, or an empty text if the price needs no name.
 fn price_prefix(values: &ChangedValues) -> String {
-    price_name(values).map(|name| shorten(name, VALUE_LEN_MAX) + " ").unwrap_or_default()
+    price_name(values).map(|name| short_line(name, VALUE_LEN_MAX) + " ").unwrap_or_default()
 }
 
 /// Returns the name of the field with the new price, unless that name is `price`. The only amount of an item counts as its
@@ -136,7 +136,7 @@ fn cheapest(offers: &[Offer], only_site: Option<&str>) -> Option<String> {
 }
 
 fn site_with_price(site: &str, price: &Money) -> String {
-    format!("{} ({})", shorten(site, VALUE_LEN_MAX), format_money(price))
+    format!("{} ({})", short_line(site, VALUE_LEN_MAX), format_money(price))
 }
 
 #[cfg(test)]

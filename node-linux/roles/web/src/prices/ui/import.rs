@@ -2,6 +2,7 @@
 
 use maud::html;
 use symphony_adapters::http::Problem;
+use symphony_model::text::shorten;
 use symphony_notify::{many, product_page};
 
 use crate::{
@@ -92,7 +93,7 @@ pub(crate) async fn report(operator: &Operator, ImportReport { added, left_out }
                 h2 { "Added" }
                 ul.chips {
                     @for product in added.iter().filter_map(|name| defined.product(name)) {
-                        li { a href=(product_page(&product.name)) { (value::shorten(&product.url)) } }
+                        li { a href=(product_page(&product.name)) { (shorten(&product.url, value::SHORT_CHARS_MAX)) } }
                     }
                 }
             }

@@ -12,6 +12,7 @@ use symphony_model::{
     item::{Money, kind::CROSSED_OUT_PRICE},
     listing::ListedItem,
     records::Page as Rows,
+    text::shorten,
 };
 use symphony_store::{DatabaseError, Store};
 
@@ -275,7 +276,9 @@ fn excerpts(old: &str, new: &str) -> [String; 2] {
     let same = old.chars().zip(new.chars()).take_while(|(old, new)| old == new).count();
     let skipped = if same > 3 * CONTEXT_LEN { same - CONTEXT_LEN } else { 0 };
     let start = if skipped > 0 { "…" } else { "" };
-    [old, new].map(|text| value::shorten(&start.chars().chain(text.chars().skip(skipped)).collect::<String>()))
+    [old, new].map(|text| {
+        shorten(&start.chars().chain(text.chars().skip(skipped)).collect::<String>(), value::SHORT_CHARS_MAX)
+    })
 }
 
 #[cfg(test)]

@@ -6,13 +6,13 @@ use serde_json::Value;
 use symphony_model::{
     item::{Money, nested},
     price::UNKNOWN_CURRENCY,
-    text::with_separators,
+    text::{shorten, with_separators},
 };
 pub(crate) use symphony_routes::prose::{capitalized, prose};
 use url::Url;
 
 /// Longest text in a list, in characters.
-const SHORT_CHARS_MAX: usize = 80;
+pub(crate) const SHORT_CHARS_MAX: usize = 80;
 
 /// Returns a whole value.
 pub(crate) fn full(value: &Value) -> Markup {
@@ -38,9 +38,9 @@ pub(crate) fn short(value: &Value) -> Option<String> {
         Value::String(text) if http_url(text).is_some() => None,
         Value::Array(values) => {
             let texts: Vec<_> = values.iter().filter_map(short).take(SHORT_CHARS_MAX).collect();
-            (!texts.is_empty()).then(|| shorten(&texts.join(", ")))
+            (!texts.is_empty()).then(|| shorten(&texts.join(", "), SHORT_CHARS_MAX))
         }
-        value => Some(shorten(&plain(value))).filter(|text| !text.is_empty()),
+        value => Some(shorten(&plain(value), SHORT_CHARS_MAX)).filter(|text| !text.is_empty()),
     }
 }
 
@@ -99,14 +99,6 @@ fn link(url: &Url, text: &str) -> Markup {
 
 fn http_url(text: &str) -> Option<Url> {
     Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"))
-}
-
-/// Returns the first [`SHORT_CHARS_MAX`] characters of a text.
-pub(crate) fn shorten(text: &str) -> String {
-    match text.char_indices().nth(SHORT_CHARS_MAX) {
-        Some((end, _)) => format!("{}…", text.get(..end).unwrap_or(text).trim_end()),
-        None => text.to_owned(),
-    }
 }
 
 #[cfg(test)]
