@@ -35,6 +35,7 @@ pub mod address_lifetime;
 pub mod backoff;
 #[cfg(any(feature = "amqp", feature = "sql"))]
 pub mod broker;
+pub mod causes;
 pub mod descriptors;
 pub mod direction;
 #[cfg(feature = "udp")]

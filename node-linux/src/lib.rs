@@ -27,6 +27,7 @@ mod serve;
 use std::{io, process::ExitCode, time::Duration};
 
 use clap::{CommandFactory as _, FromArgMatches as _};
+use symphony_adapters::causes;
 use symphony_config::Loaded;
 use symphony_model::definition::Kind;
 use symphony_service::{ServiceError, shutdown::Shutdown};
@@ -152,19 +153,9 @@ fn run_role(command: &RoleCommand, mut loaded: Loaded) -> ExitCode {
 
 /// Logs an error with its causes, and with advice if the system refused something.
 fn fail(error: &(dyn std::error::Error + 'static)) -> ExitCode {
-    let mut message = error.to_string();
-    let mut cause = Some(error);
-    while let Some(error) = cause {
-        let text = error.to_string();
-        // Some errors repeat their cause.
-        if !message.ends_with(&text) {
-            message = format!("{message}: {text}");
-        }
-        if let Some(advice) = error.downcast_ref().and_then(advice) {
-            message = format!("{message}; {advice}");
-            break;
-        }
-        cause = error.source();
+    let mut message = causes::join(error);
+    if let Some(advice) = causes::chain(error).find_map(|error| error.downcast_ref().and_then(advice)) {
+        message = format!("{message}; {advice}");
     }
     tracing::error!("{message}");
     if tracing::enabled!(tracing::Level::ERROR) { ExitCode::FAILURE } else { output::fail(message) }

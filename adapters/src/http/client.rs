@@ -1,6 +1,6 @@
 //! Requests to Symphony's servers: sends them, reads JSON, and tells which failures are temporary.
 
-use std::{error::Error, iter};
+use std::error::Error;
 
 use futures_util::future::BoxFuture;
 use reqwest::{
@@ -17,7 +17,10 @@ use super::{
     problem::{self, Problem},
     to_https,
 };
-use crate::tls::{self, Refusal, Tls};
+use crate::{
+    causes::root_cause,
+    tls::{self, Refusal, Tls},
+};
 
 /// Largest response, in bytes. The results of a full batch take far less.
 const RESPONSE_SIZE_MAX: usize = 1024 * 1024;
@@ -174,7 +177,7 @@ fn describe(status: StatusCode, problem: &Problem) -> String {
 
 /// Converts an error of reqwest to its root cause. The errors above that one only name the layers of the client.
 pub fn unavailable(error: &(dyn Error + 'static)) -> ClientError {
-    let root = iter::successors(Some(error), |&error| error.source()).last().unwrap_or(error);
+    let root = root_cause(error);
     ClientError::Unavailable(match Refusal::find(error) {
         Some(refusal) => refusal.to_string(),
         // Tokio calls this "deadline has elapsed".

@@ -2,11 +2,13 @@
 
 use std::{
     error::Error,
-    fmt, io,
+    fmt,
     time::{Duration, UNIX_EPOCH},
 };
 
 use rustls::{CertificateError, Error as RustlsError};
+
+use crate::causes;
 
 /// The last second that RFC 3339 can express.
 const END_OF_YEAR_9999: u64 = 253_402_300_799;
@@ -53,19 +55,7 @@ impl Refusal {
     /// Searches an error and its causes for a refusal.
     #[must_use]
     pub fn find(error: &(dyn Error + 'static)) -> Option<Self> {
-        let mut cause = Some(error);
-        while let Some(error) = cause {
-            if let Some(error) = error.downcast_ref::<RustlsError>() {
-                return Self::from_rustls(error);
-            }
-            // `io::Error::source` skips the error that it wraps.
-            let inner = error.downcast_ref::<io::Error>().and_then(io::Error::get_ref);
-            if let Some(refusal) = inner.and_then(|inner| Self::find(inner)) {
-                return Some(refusal);
-            }
-            cause = error.source();
-        }
-        None
+        Self::from_rustls(causes::find(error)?)
     }
 
     /// Returns the explanation, followed by a code for [`Self::is_quoted_in`].
@@ -156,19 +146,7 @@ impl fmt::Display for Refusal {
 /// Returns an error with its causes in one line. For a refused certificate, returns the [`Refusal`].
 #[must_use]
 pub fn describe(error: &(dyn Error + 'static)) -> String {
-    if let Some(refusal) = Refusal::find(error) {
-        return refusal.to_string();
-    }
-    let mut text = error.to_string();
-    let mut cause = error.source();
-    while let Some(error) = cause {
-        let reason = error.to_string();
-        if !text.contains(&reason) {
-            text = format!("{text}: {reason}");
-        }
-        cause = error.source();
-    }
-    text
+    Refusal::find(error).map_or_else(|| causes::join(error), |refusal| refusal.to_string())
 }
 
 /// Returns the name in rustls's form `DnsName("web1")`.
@@ -183,6 +161,8 @@ pub(super) fn moment(seconds: u64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::io;
+
     use rustls::pki_types::{ServerName, UnixTime};
 
     use super::*;

@@ -9,7 +9,6 @@ pub(crate) mod script_request;
 mod tls_failure;
 
 use std::{
-    error::Error,
     sync::{
         Arc,
         atomic::{AtomicU64, Ordering},
@@ -24,7 +23,7 @@ use reqwest::{
         LOCATION, RETRY_AFTER,
     },
 };
-use symphony_adapters::{backoff::Backoff, tls::Tls, unix_time::now_ms};
+use symphony_adapters::{backoff::Backoff, causes::root_cause, tls::Tls, unix_time::now_ms};
 use symphony_config as config;
 use symphony_config::Site;
 use symphony_model::secret::Redacted;
@@ -435,7 +434,7 @@ impl Failure {
     }
 
     fn from_error(error: reqwest::Error) -> Self {
-        let permanent = last_cause(&error).is::<NotPublic>();
+        let permanent = root_cause(&error).is::<NotPublic>();
         Self { reason: cause(error), retry_after: None, permanent, is_blocked: false, is_unanswered: false }
     }
 
@@ -447,11 +446,7 @@ impl Failure {
 
 /// Returns why a request has failed, without its URL.
 pub(crate) fn cause(error: reqwest::Error) -> String {
-    tls_failure::explain(&error).unwrap_or_else(|| last_cause(&error.without_url()).to_string())
-}
-
-fn last_cause<'a>(error: &'a (dyn Error + 'static)) -> &'a (dyn Error + 'static) {
-    error.source().map_or(error, last_cause)
+    tls_failure::explain(&error).unwrap_or_else(|| root_cause(&error.without_url()).to_string())
 }
 
 /// Returns whether a refusal is a page that asks whether the visitor is a person.

@@ -7,10 +7,10 @@ use reqwest::{
     Response,
     header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ETAG, HeaderMap, LAST_MODIFIED, TRANSFER_ENCODING},
 };
-
+use symphony_adapters::causes::root_cause;
 use url::Url;
 
-use super::{Failure, header, last_cause, link_header};
+use super::{Failure, header, link_header};
 use crate::{
     extract::obstacle,
     fetch::compression::decompress,
@@ -99,5 +99,5 @@ fn codings(headers: &HeaderMap) -> Option<String> {
 }
 
 fn is_abrupt_end(error: &reqwest::Error) -> bool {
-    last_cause(error).downcast_ref::<io::Error>().is_some_and(|error| error.kind() == io::ErrorKind::UnexpectedEof)
+    root_cause(error).downcast_ref::<io::Error>().is_some_and(|error| error.kind() == io::ErrorKind::UnexpectedEof)
 }

@@ -1,9 +1,9 @@
 //! Explains why TLS with a site has failed, to a user who does not run that site.
 
-use std::{error::Error, io};
+use std::error::Error;
 
 use rustls::{AlertDescription, CertificateError, Error as TlsError};
-use symphony_adapters::tls::Refusal;
+use symphony_adapters::{causes, tls::Refusal};
 
 const UNKNOWN_ISSUER: &str = "the site's certificate leads to no trusted authority; if a browser opens the site, it \
     probably omits its intermediate certificate: tell its owner, or add the issuer's certificate to the file of tls.ca; \
@@ -14,7 +14,7 @@ const OUTDATED: &str = "the site has refused the TLS handshake, probably because
 
 /// Returns the cause and the remedy; none if the error has another cause than a refused handshake.
 pub(super) fn explain(error: &(dyn Error + 'static)) -> Option<String> {
-    match find(error)? {
+    match causes::find(error)? {
         TlsError::InvalidCertificate(CertificateError::UnknownIssuer) => Some(UNKNOWN_ISSUER.to_owned()),
         TlsError::PeerIncompatible(_)
         | TlsError::AlertReceived(
@@ -23,13 +23,5 @@ pub(super) fn explain(error: &(dyn Error + 'static)) -> Option<String> {
             | AlertDescription::ProtocolVersion,
         ) => Some(OUTDATED.to_owned()),
         other => Refusal::find(other).map(|refusal| refusal.to_string()),
-    }
-}
-
-fn find<'a>(error: &'a (dyn Error + 'static)) -> Option<&'a TlsError> {
-    // `io::Error::source` skips the error that it wraps.
-    match error.downcast_ref::<io::Error>() {
-        Some(wrapper) => find(wrapper.get_ref()?),
-        None => error.downcast_ref().or_else(|| find(error.source()?)),
     }
 }
