@@ -29,6 +29,7 @@
 //! | `http` | server, requests, token, health, metrics, proxy |
 //! | `ftp`, `ftp_server`, `oauth`, `smtp`, `tls` | one protocol each |
 //! | `finding`, and `check` in each protocol | the trial of a server for `config check --connect` |
+//! | `file`, `text`, `secret`, `host`, `causes` | for all roles: replace a file, decode text, make a secret, tell a loopback host, list an error's causes |
 
 #[cfg(feature = "netlink")]
 pub mod address_lifetime;
