@@ -1,13 +1,14 @@
 //! The file of the history: a JSON list of tenures, each with its `format`.
 
 use std::{
-    fs, io,
+    fs,
+    io::{self, Write as _},
     path::{Path, PathBuf},
 };
 
 use serde::{Deserialize as _, Serialize};
 use serde_json::Value;
-use symphony_adapters::driver::TenureReport;
+use symphony_adapters::{driver::TenureReport, file, task};
 use symphony_service::format::{self, LaterFormat, unknown::Parsed};
 use thiserror::Error;
 
@@ -56,8 +57,7 @@ impl HistoryFile {
         }
     }
 
-    /// Replaces the file. It is not synced, because a vote may be waiting for the same disk, and other nodes have
-    /// copies.
+    /// Replaces the file. A failure is only logged, because other nodes have copies.
     pub(super) async fn save(&self, tenures: &[TenureReport]) {
         if let Err(error) = write(&self.0, tenures).await {
             tracing::warn!(path = %self.0.display(), %error, "cannot save the history; the next change tries again");
@@ -83,7 +83,7 @@ fn read(path: &Path) -> Result<Vec<TenureReport>, ReadError> {
 
 async fn write(path: &Path, tenures: &[TenureReport]) -> io::Result<()> {
     let entries: Vec<_> = tenures.iter().map(|tenure| Entry { format: FORMAT, tenure }).collect();
-    let new = path.with_added_extension("new");
-    tokio::fs::write(&new, serde_json::to_vec(&entries)?).await?;
-    tokio::fs::rename(new, path).await
+    let json = serde_json::to_vec(&entries)?;
+    let path = path.to_owned();
+    task::blocking(move || file::replace(&path, file::BY_UMASK, |new| new.write_all(&json))).await?
 }
