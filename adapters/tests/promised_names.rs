@@ -43,7 +43,7 @@ async fn work(driver: &Driver) -> Outcome {
 
     let commander: Commander = driver.commander();
     commander.feed_watchdog(std::time::Duration::from_secs(1)).await?;
-    commander.set_self_test(false);
+    commander.set_self_test(false)?;
     commander.write_value(b"450").await?;
     if let Some(mut hold) = commander.hold_lease().await? {
         let _ = hold.lease();
