@@ -70,7 +70,7 @@ impl KeyRing {
     }
 
     /// Returns whether a key is all zeros or all 0xff, like memory that was never written. It is no part of the
-    /// released interface.
+    /// public interface.
     #[doc(hidden)]
     #[must_use]
     pub fn has_blank_key(&self) -> bool {

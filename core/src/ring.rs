@@ -1,4 +1,4 @@
-//! A ring of flash pages that holds the latest of a series of records. It is no part of the released interface.
+//! A ring of flash pages that holds the latest of a series of records. It is no part of the public interface.
 //!
 //! This module decides what is read, written and erased. [`crate::flash`] carries that out on blocking flash, and the
 //! embassy driver on async flash.

@@ -1,5 +1,5 @@
 //! What the drivers for tokio and embassy need beyond the public calls, because several tasks can share their lease, and
-//! because they know addresses. It is no part of the released interface.
+//! because they know addresses. It is no part of the public interface.
 
 use core::ops::ControlFlow;
 
