@@ -287,8 +287,8 @@ tests:
   - name: the program fails, and its node is unhealthy
     interval: 1m
     input_series:
-      - { series: 'symphony_running{instance="node1:8090"}', values: 1x4 0x10 }
-      - { series: 'symphony_failures_total{instance="node1:8090"}', values: 0x4 1x10 }
+      - { series: 'symphony_program_running{instance="node1:8090"}', values: 1x4 0x10 }
+      - { series: 'symphony_program_failures_total{instance="node1:8090"}', values: 0x4 1x10 }
       - { series: 'symphony_check_failing{instance="node1:8090"}', values: 0x4 1x10 }
     alert_rule_test:
       - { eval_time: 4m, alertname: ProgramRunsNowhere }

@@ -24,13 +24,13 @@ groups:
         annotations: { summary: "The leader cannot raise the fence: the database is away, or knows a later term." }
 
       - alert: ProgramRunsNowhere
-        expr: sum(symphony_running) == 0
+        expr: sum(symphony_program_running) == 0
         for: 1m
         labels: { severity: critical }
         annotations: { summary: The program runs on no node. symphony status says why. }
 
       - alert: ProgramFails
-        expr: increase(symphony_failures_total[10m]) > 0
+        expr: increase(symphony_program_failures_total[10m]) > 0
         labels: { severity: warning }
         annotations: { summary: "The program has failed at {{ $labels.instance }}. symphony history says how." }
 

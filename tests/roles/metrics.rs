@@ -27,7 +27,7 @@ async fn the_program_serves_the_help_lines_of_every_crate() {
     for (url, name) in [
         (&of_dev, "symphony_items"),
         (&of_dev, "symphony_scraper_pages_total"),
-        (&format!("{}/metrics", exec.url(1)), "symphony_running"),
+        (&format!("{}/metrics", exec.url(1)), "symphony_program_running"),
     ] {
         let has_it = |page: &String| page.contains(&format!("# TYPE {name} "));
         let page = until(name, async || visitor.try_get(url).await?.text().await.ok().filter(has_it)).await;

@@ -71,8 +71,8 @@ impl Program {
         monitor: &JobMonitor,
         shutdown: &CancellationToken,
     ) {
-        let running = metrics::gauge!("symphony_running");
-        let failures = metrics::counter!("symphony_failures_total");
+        let running = metrics::gauge!("symphony_program_running");
+        let failures = metrics::counter!("symphony_program_failures_total");
         // The program is stopped when half of the lease is left, and a renewal must fit into the other half.
         let length_min = 2 * leases.renewal();
         let mut claimant = Claimant::new(leases, length_min);
