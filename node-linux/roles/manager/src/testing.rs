@@ -12,7 +12,8 @@ use symphony_adapters::{
     tls::Tls,
 };
 use symphony_client::WebClient;
-use symphony_raft::{DocumentVersion, NodeId, Role};
+use symphony_model::records::Leader;
+use symphony_raft::{DocumentVersion, Member, NodeId, Role};
 
 /// API token of the tests.
 pub(crate) fn bearer() -> Bearer {
@@ -22,6 +23,13 @@ pub(crate) fn bearer() -> Bearer {
 /// Returns a client with the token.
 pub(crate) fn client() -> WebClient {
     WebClient::new(&Tls::new(None).unwrap(), Some(bearer())).unwrap()
+}
+
+/// Returns the status of node 1 while it follows `leader`.
+pub(crate) fn follower_status(leader: Option<&Leader>) -> Status {
+    let term = leader.map_or(0, |leader| leader.token.term);
+    let leader = leader.map(|leader| NodeId(leader.token.holder));
+    Status { role: Role::Follower, leader, lease: None, ..leader_status(term) }
 }
 
 /// Returns the status of node 1 while it leads `term`, as its election would report it.
@@ -34,7 +42,7 @@ pub(crate) fn leader_status(term: u64) -> Status {
         lease: Some(Lease::new(BootTime::now(), Duration::from_secs(3600))),
         reason: String::new(),
         elected_at: None,
-        members: Vec::new(),
+        members: vec![Member::voter(1)],
         value: Vec::new(),
         store_error: None,
         alarms: Vec::new(),
