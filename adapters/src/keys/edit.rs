@@ -2,7 +2,7 @@
 
 use std::{
     fmt::Write as _,
-    fs::{self, OpenOptions},
+    fs::{self, File, OpenOptions, TryLockError},
     io::{self, Write as _},
     os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _, fchown},
     path::{Path, PathBuf},
@@ -44,6 +44,8 @@ pub fn generate(path: &Path) -> Result<(), KeyFileError> {
 pub fn rotate(path: &Path, step: &RotationStep) -> Result<(), KeyFileError> {
     // Replace the target of a symbolic link, not the link.
     let target = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
+    let _lock = lock(&target).map_err(KeyFileError::io(path))?;
+
     let KeyFile { send, receive } = KeyFile::read(&target)?;
     let file = match (step, receive) {
         (RotationStep::Add { from }, None) => {
@@ -63,6 +65,21 @@ pub fn rotate(path: &Path, step: &RotationStep) -> Result<(), KeyFileError> {
         }
     };
     replace(&target, &file).map_err(KeyFileError::io(path))
+}
+
+/// Keeps other processes from changing the file until the result is dropped. Otherwise, two of them could each add a key
+/// with the same id, and one key would be lost.
+fn lock(path: &Path) -> io::Result<Option<File>> {
+    // `KeyFile::read` explains why a file cannot be opened.
+    let Ok(file) = File::open(path) else { return Ok(None) };
+
+    // A file system without locks gives another error.
+    let is_taken = matches!(file.try_lock(), Err(TryLockError::WouldBlock));
+    let is_replaced = file.metadata()?.ino() != fs::metadata(path)?.ino();
+    if is_taken || is_replaced {
+        return Err(io::Error::other("another change of this file is under way"));
+    }
+    Ok(Some(file))
 }
 
 fn out_of_order(step: &RotationStep, stage: Stage) -> String {
@@ -215,6 +232,20 @@ mod tests {
         assert!(fs::symlink_metadata(&link).unwrap().is_symlink());
         assert_eq!(mode(&path), 0o400);
         assert_eq!(fs::read_dir(path.parent().unwrap()).unwrap().count(), 1);
+    }
+
+    #[test]
+    fn a_change_is_refused_only_while_another_is_under_way() {
+        let (_folder, path) = generated();
+        let before = fs::read(&path).unwrap();
+        let other = lock(&path).unwrap();
+
+        assert!(matches!(rotate(&path, &ADD), Err(KeyFileError::Io { .. })));
+        assert_eq!(fs::read(&path).unwrap(), before);
+
+        // A child process of another test may briefly hold a copy of the descriptor, so closing would not suffice.
+        other.unwrap().unlock().unwrap();
+        rotate(&path, &ADD).unwrap();
     }
 
     #[test]
