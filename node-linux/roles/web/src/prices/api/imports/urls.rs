@@ -54,7 +54,9 @@ pub(crate) fn parse(text: &str) -> Result<Url, String> {
     let is_domain = !host.contains('@') && host.rsplit_once('.').is_some_and(|(_, ending)| is_ending(ending));
     let url = page_url(&if is_domain { format!("https://{text}") } else { text.to_owned() });
     let url = url.ok().filter(|_| !text.contains(char::is_whitespace));
-    url.ok_or_else(|| format!("“{}” is no address such as https://shop.example/oak-table", quoted(text)))
+    url.ok_or_else(|| {
+        format!("“{}” is no address such as https://shop.example/oak-table", quoted(&without_accounts(text)))
+    })
 }
 
 /// Returns the URLs in a text, such as one that a phone has shared. On a line with other words, a URL needs its scheme,
@@ -353,6 +355,9 @@ mod tests {
     fn a_report_shows_no_account() {
         assert_eq!(shown("https://me:hush hush@a.example/?id=7"), "https://[secret]@a.example/?id=7");
         assert_eq!(shown("https://me:hu/sh@a.example/"), "https://[secret]@a.example/");
+        for refused in ["http://me:hush@a.example:99999/", "ftp://me:hush@a.example/"] {
+            assert!(!parse(refused).unwrap_err().contains("hush"), "{refused}");
+        }
     }
 
     #[test]
