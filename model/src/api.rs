@@ -102,7 +102,7 @@ impl DeadKind {
     }
 }
 
-/// Response of a manager to `GET` for a [`DeadKind`]: 200.
+/// The oldest dead letters, mails or files of a manager.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[schemars(rename = "{T}List")]
 pub struct DeadList<T> {
@@ -112,7 +112,7 @@ pub struct DeadList<T> {
     pub entries: Vec<T>,
 }
 
-/// Response of a manager to `POST …/retry` and `POST …/discard` for a [`DeadKind`]: 200.
+/// The result of retrying or discarding dead letters, mails or files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Changed {
     /// Number of entries that will be tried again, or were deleted.

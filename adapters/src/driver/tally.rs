@@ -67,7 +67,7 @@ impl Tally {
             set(gauge!("symphony_alarm", "node" => self.node.clone(), "kind" => kind), stands);
         }
 
-        // These are no kinds of `symphony_alarm`, because released alerting rules take an unknown kind as critical.
+        // These are no kinds of `symphony_alarm`, because the rules for Prometheus take an unknown kind as critical.
         let is_silent = status.alarms.iter().any(|alarm| matches!(alarm, Alarm::MemberSilent { .. }));
         set(gauge!("symphony_member_silent", "node" => self.node.clone()), is_silent);
         let is_unfinished = status.alarms.iter().any(|alarm| matches!(alarm, Alarm::ReplacementUnfinished { .. }));

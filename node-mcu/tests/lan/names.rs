@@ -36,7 +36,7 @@ async fn handle(handle: Handle<'_>, member: Member, address: SocketAddrV4, keys:
     let _ = handle.replace_member(NodeId(1), member, address).await;
 
     let _: Result<_, Retired> = handle.try_while_leading(async |_| Err("failed")).await;
-    handle.while_leading(work).await
+    handle.while_leading(work).await;
 }
 
 async fn work(lease: Lease<'_>) {

@@ -216,6 +216,7 @@ impl PageCache {
         }
         // Known pages come first, so that the limit drops the others. Within each group, the file is read in its order.
         lines.sort_unstable_by_key(|(known, span)| (!known, span.offset));
+        // Unlike `files::replace`, this does not sync: a lost cache only costs requests.
         let temporary = self.path.with_added_extension("part");
         let mut kept = Spool::new(temporary.clone());
         let mut bytes_left = SIZE_MAX;

@@ -1,8 +1,8 @@
 //! Tells which changes of a run come from another version of the page reader, and not from the site. All functions
 //! block.
 //!
-//! The version is recorded among the cached pages. Releases up to 0.2.1 delete what they do not know there, so the
-//! record is missing whenever one of them has had the last run. The site's notes in the database have a copy.
+//! The version is recorded among the cached pages. A folder of release 0.2.1 or earlier has no record. The
+//! site's notes in the database have a copy.
 //!
 //! When a run finds another version in the record:
 //!

@@ -27,7 +27,7 @@ pub struct MailedFault {
 struct LatestMail {
     at_ms: i64,
     is_reminder: bool,
-    /// The time of the first notice, if this is a reminder. Release 0.2.4 does not store it.
+    /// The time of the first notice, if this is a reminder. The state files of release 0.2.4 lack it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     first_at_ms: Option<i64>,
 }
