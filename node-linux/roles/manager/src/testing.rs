@@ -12,7 +12,7 @@ use symphony_adapters::{
     tls::Tls,
 };
 use symphony_client::WebClient;
-use symphony_model::records::Leader;
+use symphony_model::records::Token;
 use symphony_raft::{DocumentVersion, Member, NodeId, Role};
 
 /// API token of the tests.
@@ -25,24 +25,18 @@ pub(crate) fn client() -> WebClient {
     WebClient::new(&Tls::new(None).unwrap(), Some(bearer())).unwrap()
 }
 
-/// Returns the status of node 1 while it follows `leader`.
-pub(crate) fn follower_status(leader: Option<&Leader>) -> Status {
-    let term = leader.map_or(0, |leader| leader.token.term);
-    let leader = leader.map(|leader| NodeId(leader.token.holder));
-    Status { role: Role::Follower, leader, lease: None, ..leader_status(term) }
-}
-
-/// Returns the status of node 1 while it leads `term`, as its election would report it.
-pub(crate) fn leader_status(term: u64) -> Status {
+/// Returns the status of node `id` while `leader` leads, as its election would report it.
+pub(crate) fn status(id: u16, leader: Option<&Token>) -> Status {
+    let leads = leader.is_some_and(|leader| leader.holder == id);
     Status {
-        id: NodeId(1),
-        term,
-        role: Role::Leader,
-        leader: Some(NodeId(1)),
-        lease: Some(Lease::new(BootTime::now(), Duration::from_secs(3600))),
+        id: NodeId(id),
+        term: leader.map_or(0, |leader| leader.term),
+        role: if leads { Role::Leader } else { Role::Follower },
+        leader: leader.map(|leader| NodeId(leader.holder)),
+        lease: leads.then(|| Lease::new(BootTime::now(), Duration::from_secs(3600))),
         reason: String::new(),
         elected_at: None,
-        members: vec![Member::voter(1)],
+        members: vec![Member::voter(id)],
         value: Vec::new(),
         store_error: None,
         alarms: Vec::new(),

@@ -195,8 +195,9 @@ async fn web_node(folder: &TempDir, term: u64, managers: Vec<String>, stop: &Can
     let database = open(folder).await;
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
-    let predecessor = database.leader().await.unwrap();
-    let (election, status) = watch::channel(testing::follower_status(predecessor.as_ref()));
+    let predecessor = database.leader().await.unwrap().map(|leader| leader.token);
+    let id = predecessor.as_ref().map_or(1, |token| token.holder + 1);
+    let (election, status) = watch::channel(testing::status(id, predecessor.as_ref()));
     let promotion = PromotionConfig {
         mails: config::LeaderMails::Each,
         url: url.clone(),
@@ -209,7 +210,7 @@ async fn web_node(folder: &TempDir, term: u64, managers: Vec<String>, stop: &Can
     let (leadership, _) = leadership::start(promotion, watch::channel(None).1, status, stop.clone());
     // A node takes the fence at once only from a leader that it has followed.
     eventually(async || leadership.current().leader_url.is_some() == predecessor.is_some()).await;
-    election.send_replace(testing::leader_status(term));
+    election.send_replace(testing::status(id, Some(&Token { term, holder: id })));
 
     let mut config = Config::default();
     config.mail.reports = true;
