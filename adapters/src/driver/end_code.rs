@@ -32,11 +32,11 @@ pub enum EndCode {
     /// The node learned of a later term.
     LaterTerm,
     /// The node was unhealthy: for example, its check failed.
-    Unhealthy = 13,
+    Unhealthy,
     /// The node could not have the floating addresses.
-    AddressFailed = 14,
+    AddressFailed,
     /// Another reason, or a code of a later version.
-    // Serde needs it last, and it keeps the number that it had when it was released.
+    // Serde needs it last.
     #[cfg_attr(feature = "http", serde(other))]
-    Other = 12,
+    Other,
 }

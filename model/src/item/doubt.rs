@@ -34,12 +34,12 @@ pub enum Reason {
     /// A separator may be decimal or separate thousands.
     Separator,
     /// The price is that of a used or refurbished piece, and the product's name does not say so.
-    Used = 7,
+    Used,
     /// The price is only for members, or needs a code.
-    Conditional = 8,
+    Conditional,
     /// The value may be misread. Readers take every reason that they do not know for this one.
     #[serde(other)]
-    Unclear = 6,
+    Unclear,
 }
 
 impl Doubt {
