@@ -6,6 +6,7 @@ A command, flag, route, field or metric may vanish only if the file `removed` na
 """
 
 import json
+import re
 import sys
 import tempfile
 import tomllib
@@ -65,6 +66,14 @@ def settings_and_commands_stay(old, new, folder):
     for section, defaults in before.items():
         changed = [key for key, value in defaults.items() if after[section].get(key, value) != value]
         assert not changed, f"[{section}] has other defaults for {changed}"
+
+
+def the_metrics_of_the_manual_stay(old, new, _folder):
+    """Also covers the roles that no cluster of these checks runs. The release's folder is named after its commit."""
+    page = run("git", Path(__file__).parent, "show", f"{old.parent.name}:docs/metrics.md")
+    shown = set(re.findall(r"^\| `(symphony_\w+)", page, re.MULTILINE))
+    compiled = new.read_bytes()
+    assert_offered(shown, {name for name in shown if name.encode() in compiled}, "metrics")
 
 
 def the_folder_of_dev_opens(old, new, folder):
@@ -155,6 +164,7 @@ def main(old, new):
     old, new = Path(old).resolve(), Path(new).resolve()
     for check in (
         settings_and_commands_stay,
+        the_metrics_of_the_manual_stay,
         the_folder_of_dev_opens,
         the_folder_and_the_backup_of_serve_open,
         programs_see_the_same,
