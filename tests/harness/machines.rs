@@ -24,7 +24,8 @@ pub struct Machines {
 impl Machines {
     /// Chooses the ports and creates the key. Starts no node.
     pub fn new(program: &'static str) -> Self {
-        let (folder, client) = (tempfile::tempdir().unwrap(), WebClient::new(&Tls::new(None).unwrap(), None).unwrap());
+        let folder = tempfile::tempdir().unwrap();
+        let client = WebClient::new(&Tls::new(None).unwrap(), None).unwrap();
         let machines =
             Self { program, folder, hosts: ["127.0.0.1"; 3], ports: std::array::from_fn(|_| free_port()), client };
         machines.run("key", &["key", "gen", "cluster.keys"], &[]).succeed();

@@ -10,6 +10,7 @@ use std::{
     net::{TcpListener, TcpStream},
     os::unix::fs::PermissionsExt as _,
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
 use reqwest::StatusCode;
@@ -17,7 +18,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use sqlx::{Connection as _, SqliteConnection};
 use symphony_adapters::{
-    broker::{self, Depth, Message},
+    broker::{self, Broker, Depth, Message},
     tls::Tls,
 };
 use symphony_config as config;
@@ -114,14 +115,7 @@ async fn a_newcomer_meets_no_dead_end_beside_dev() {
 async fn the_menu_counts_the_dead_letters_of_the_queue() {
     let folder = tempfile::tempdir().unwrap();
     fs::create_dir(folder.path().join("data")).unwrap();
-    let queue = broker::open(
-        &sqlite(folder.path(), "queue.db"),
-        &config::Broker::default().queue,
-        None,
-        &Tls::new(None).unwrap(),
-    )
-    .await
-    .unwrap();
+    let queue = open_queue(folder.path()).await;
     for id in ["one", "two"] {
         let message = Message { id: id.into(), content_type: "text/plain".into(), body: "no item".into() };
         queue.publish(&message).await.unwrap();
@@ -221,14 +215,7 @@ async fn stop_the_leader_in_mid_flow() -> bool {
     };
     let (first, second) = (about_leader(&mut database, old.term).await, about_leader(&mut database, new.term).await);
     assert!(first.contains("Reason: ") && second.contains(&format!("Reason: node {} ", old.id)), "{first}{second}");
-    let queue = broker::open(
-        &sqlite(folder.path(), "queue.db"),
-        &config::Broker::default().queue,
-        None,
-        &Tls::new(None).unwrap(),
-    )
-    .await
-    .unwrap();
+    let queue = open_queue(folder.path()).await;
     assert_eq!(queue.depth().await.unwrap(), Depth::default(), "messages or dead letters remain");
     true
 }
@@ -537,4 +524,10 @@ fn sqlite(folder: &Path, name: &str) -> String {
 
 async fn open(folder: &Path) -> SqliteConnection {
     SqliteConnection::connect(&sqlite(folder, "symphony.db?mode=ro")).await.unwrap()
+}
+
+/// Opens the queue of the `dev` in `folder`.
+async fn open_queue(folder: &Path) -> Arc<dyn Broker> {
+    let tls = Tls::new(None).unwrap();
+    broker::open(&sqlite(folder, "queue.db"), &config::Broker::default().queue, None, &tls).await.unwrap()
 }
