@@ -23,3 +23,8 @@ pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'stat
     tokio::task::spawn_blocking(work).await.map_err(io::Error::other)?;
     result.await.map_err(io::Error::other)
 }
+
+/// Works like [`blocking`] if the work `is_long`, and otherwise does it at once.
+pub async fn blocking_if<T: Send + 'static>(is_long: bool, work: impl FnOnce() -> T + Send + 'static) -> io::Result<T> {
+    if is_long { blocking(work).await } else { Ok(work()) }
+}

@@ -5,7 +5,7 @@
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream::BoxStream};
 use sqlx::{
-    Any, Arguments as _, Database as _, Either, Execute, FromRow, Postgres, SqlSafeStr as _, SqlStr,
+    Any, Database as _, Either, Execute, FromRow, Postgres, SqlSafeStr as _, SqlStr,
     any::{AnyArguments, AnyRow},
     migrate::Migrate,
     query::Query,
@@ -47,15 +47,14 @@ impl Connection {
         keep: KeepRow<'_>,
     ) -> sqlx::Result<Answer> {
         let arguments = query.take_arguments().map_err(sqlx::Error::Encode)?;
-        let parameters = arguments.as_ref().map_or(0, AnyArguments::len);
-        let is_cached = Execute::persistent(&query) && self.may_cache(parameters);
+        // SQLite's plans do not depend on the values, so every statement may stay prepared.
+        let is_cached = Execute::persistent(&query) || self.0.name() != Postgres::NAME;
         self.run(query.sql(), is_cached, arguments, keep).await
     }
 
     /// Returns the rows of a query one by one.
     pub fn rows(&mut self, query: SqlStr, arguments: AnyArguments) -> BoxStream<'_, sqlx::Result<AnyRow>> {
-        let is_cached = self.may_cache(arguments.len());
-        self.0.fetch_many(query, is_cached, Some(arguments)).try_filter_map(|part| async { Ok(part.right()) }).boxed()
+        self.0.fetch_many(query, false, Some(arguments)).try_filter_map(|part| async { Ok(part.right()) }).boxed()
     }
 
     /// Runs statements without parameters. They leave no prepared statement on the server.
@@ -87,14 +86,6 @@ impl Connection {
         if let Err(error) = self.0.close().await {
             tracing::debug!(%error, "cannot close a connection to the database");
         }
-    }
-
-    /// Returns whether a statement with this many parameters may stay prepared.
-    ///
-    /// PostgreSQL ignores `force_custom_plan` for a statement without parameters, and keeps its plan until the table is
-    /// analysed again. A plan that was made for a few rows would meanwhile read all rows of a table that has grown.
-    fn may_cache(&self, parameters: usize) -> bool {
-        self.0.name() != Postgres::NAME || parameters > 0
     }
 
     async fn run(

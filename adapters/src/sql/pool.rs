@@ -35,6 +35,10 @@ const IDLE_TIME_MAX: Duration = Duration::from_secs(15);
 /// Age after which a connection is replaced, so that a changed address or certificate takes effect.
 const AGE_MAX: Duration = Duration::from_secs(30 * 60);
 
+/// Age after which PostgreSQL's plans are made anew. By itself, it keeps a plan until the table is analysed again. A plan that
+/// was made for a few rows would meanwhile read all rows of a table that has grown.
+const PLAN_AGE_MAX: Duration = Duration::from_secs(5);
+
 pub(super) struct Pool {
     pub(super) connector: Connector,
     /// One permit for each caller that has or seeks a connection. Further callers wait in order.
@@ -62,6 +66,8 @@ struct Open {
     connection: Connection,
     generation: u64,
     opened_at: Instant,
+    /// No plan of the connection is older than this.
+    plans_since: Instant,
     slot: OwnedSemaphorePermit,
 }
 
@@ -72,6 +78,8 @@ pub(super) struct Pooled {
     pool: Arc<Pool>,
     /// If false, the connection is closed instead.
     pub(super) is_reusable: bool,
+    /// Whether the pool has run the caller's first statement.
+    pub(super) has_begun: bool,
     turn: Option<OwnedSemaphorePermit>,
 }
 
@@ -84,12 +92,13 @@ impl Pool {
         Arc::new(Self { connector, turns, slots, state: Mutex::default(), returned: Notify::new(), closed })
     }
 
-    /// Returns a connection. With PostgreSQL, the server has just answered on it.
-    pub(super) async fn acquire(self: &Arc<Self>) -> Result<Pooled, DatabaseError> {
+    /// Returns a connection. With PostgreSQL, the server has just answered on it. The pool may check that with `begin`, the
+    /// start of the caller's transaction, which spares a ping.
+    pub(super) async fn acquire(self: &Arc<Self>, begin: Option<&'static str>) -> Result<Pooled, DatabaseError> {
         let mut failure = None;
         let acquire = async {
             let turn = Arc::clone(&self.turns).acquire_owned().await.map_err(|_| closed())?;
-            let mut pooled = self.idle_or_new(&mut failure).await?;
+            let mut pooled = self.idle_or_new(begin, &mut failure).await?;
             pooled.turn = Some(turn);
             Ok(pooled)
         };
@@ -115,7 +124,11 @@ impl Pool {
 
     /// Returns the connection that is available first. If the server takes no further connection, sets `failure` and
     /// waits for one that is in use.
-    async fn idle_or_new(self: &Arc<Self>, failure: &mut Option<DatabaseError>) -> Result<Pooled, DatabaseError> {
+    async fn idle_or_new(
+        self: &Arc<Self>,
+        begin: Option<&'static str>,
+        failure: &mut Option<DatabaseError>,
+    ) -> Result<Pooled, DatabaseError> {
         let mut new = pin!(async {
             let error = match self.connect().await {
                 Err(error) if self.lock().has_connections() => error,
@@ -127,7 +140,7 @@ impl Pool {
         loop {
             let mut returned = pin!(self.returned.notified());
             returned.as_mut().enable();
-            if let Some(pooled) = self.take_idle().await {
+            if let Some(pooled) = self.take_idle(begin).await {
                 return Ok(pooled);
             }
             tokio::select! {
@@ -138,7 +151,7 @@ impl Pool {
         }
     }
 
-    async fn take_idle(self: &Arc<Self>) -> Option<Pooled> {
+    async fn take_idle(self: &Arc<Self>, begin: Option<&'static str>) -> Option<Pooled> {
         let (open, _) = self.lock().idle.pop_back()?;
         let mut pooled = self.lend(open);
         // A connection to a file cannot break while it is unused, and a ping would wake its thread.
@@ -146,8 +159,9 @@ impl Pool {
             return Some(pooled);
         }
         pooled.is_reusable = false;
-        if let Ok(Ok(())) = timeout(ROUND_TRIP_MAX, pooled.connection().ok()?.ping()).await {
+        if let Ok(Ok(has_begun)) = timeout(ROUND_TRIP_MAX, pooled.open.as_mut()?.probe(begin)).await {
             pooled.is_reusable = true;
+            pooled.has_begun = has_begun;
             return Some(pooled);
         }
         // The other connections lead to the same server, and each would cost another wait.
@@ -166,14 +180,15 @@ impl Pool {
             let (connection, server) =
                 connected.ok_or_else(closed)?.map_err(|obstacle| DatabaseError::Unavailable(obstacle.to_string()))?;
             let generation = pool.lock().generation_of(server);
-            Ok(pool.lend(Open { connection, generation, opened_at: Instant::now(), slot }))
+            let now = Instant::now();
+            Ok(pool.lend(Open { connection, generation, opened_at: now, plans_since: now, slot }))
         });
         connecting.await.map_err(|_| closed())?
     }
 
     fn lend(self: &Arc<Self>, open: Open) -> Pooled {
         self.lock().busy += 1;
-        Pooled { open: Some(open), pool: Arc::clone(self), is_reusable: true, turn: None }
+        Pooled { open: Some(open), pool: Arc::clone(self), is_reusable: true, has_begun: false, turn: None }
     }
 
     fn take_back(&self, open: Open, is_reusable: bool) {
@@ -219,6 +234,18 @@ impl State {
 }
 
 impl Open {
+    /// Makes one round trip to PostgreSQL. Returns whether it has run `begin`.
+    async fn probe(&mut self, begin: Option<&'static str>) -> sqlx::Result<bool> {
+        if self.plans_since.elapsed() > PLAN_AGE_MAX {
+            self.plans_since = Instant::now();
+            return self.connection.script("DISCARD PLANS").await.map(|_| false);
+        }
+        match begin {
+            Some(begin) => self.connection.script(begin).await.map(|_| true),
+            None => self.connection.ping().await.map(|()| false),
+        }
+    }
+
     /// Closes the connection in the background.
     fn close(self) {
         if Handle::try_current().is_ok() {

@@ -28,7 +28,7 @@ use super::{connection::Connection, obstacle::Obstacle};
 /// - TCP keepalives free the locks of a machine that has lost its network after half a minute. Linux's default is
 ///   two hours.
 /// - By the application's name, a promotion tells Symphony's transactions from those of other people.
-/// - `force_custom_plan`: the best plan of a search depends on its words.
+/// - `plan_cache_mode`: a statement that is not kept prepared must get a plan for its values.
 /// - `standard_conforming_strings`: a backslash in a literal is a backslash, as in SQLite.
 const SETUP: &str = "SET idle_in_transaction_session_timeout = '5s'; SET lock_timeout = '10s'; \
                      SET statement_timeout = '15s'; SET default_transaction_isolation = 'read committed'; \
@@ -36,7 +36,7 @@ const SETUP: &str = "SET idle_in_transaction_session_timeout = '5s'; SET lock_ti
                      SELECT set_config(name, '20s', false) FROM pg_settings WHERE name = 'transaction_timeout'; \
                      SELECT set_config('application_name', 'symphony', false) \
                      WHERE current_setting('application_name') = ''; \
-                     SET plan_cache_mode = force_custom_plan; SET standard_conforming_strings = on";
+                     SET plan_cache_mode = auto; SET standard_conforming_strings = on";
 
 /// The servers of a URL.
 pub struct Servers {

@@ -36,15 +36,18 @@ pub struct Session {
 impl Database {
     /// Returns a session outside a transaction.
     pub fn session(&self) -> BoxFuture<'_, Result<Session, DatabaseError>> {
-        Box::pin(async {
-            Ok(Session {
-                connection: self.pool.acquire().await?,
-                incidents: Arc::clone(&self.incidents),
-                in_flight: false,
-                in_transaction: false,
-                closes_on_drop: false,
-                write_turn: None,
-            })
+        Box::pin(async { Ok(self.session_on(self.pool.acquire(None).await?)) })
+    }
+
+    /// Returns a session in the transaction that `statement` begins. Use [`Database::transaction`] to write.
+    pub fn begin(&self, statement: &'static str) -> BoxFuture<'_, Result<Session, DatabaseError>> {
+        Box::pin(async move {
+            let mut session = self.session_on(self.pool.acquire(Some(statement)).await?);
+            session.in_transaction = true;
+            if !session.connection.has_begun {
+                session.raw(statement).await?;
+            }
+            Ok(session)
         })
     }
 
@@ -56,12 +59,21 @@ impl Database {
                 let late = |_| DatabaseError::Unavailable(format!("other writes kept it locked for {TURN_TIMEOUT:?}"));
                 turn = Some(timeout(TURN_TIMEOUT, Arc::clone(&self.write_turn).lock_owned()).await.map_err(late)?);
             }
-            let mut session = self.session().await?;
+            let mut session = self.begin(self.connector().begin()).await?;
             session.write_turn = turn;
-            session.in_transaction = true;
-            session.raw(self.connector().begin()).await?;
             Ok(session)
         })
+    }
+
+    fn session_on(&self, connection: Pooled) -> Session {
+        Session {
+            connection,
+            incidents: Arc::clone(&self.incidents),
+            in_flight: false,
+            in_transaction: false,
+            closes_on_drop: false,
+            write_turn: None,
+        }
     }
 }
 
