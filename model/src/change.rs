@@ -197,20 +197,23 @@ impl ChangedValues {
 
 /// Returns the fields that differ between two states of an item, including those that only one state has.
 fn changed_fields(old: Option<&Item>, new: &Item) -> BTreeMap<String, FieldChange> {
-    let mut changed = BTreeMap::new();
-    let mut old_values: BTreeMap<_, _> = old.into_iter().flat_map(Item::values).collect();
+    // Both states have their fields in the order of the names.
+    let mut changed = Vec::new();
+    let mut note = |name: &str, old: Option<&Value>, new: Option<&Value>| {
+        changed.push((name.to_owned(), FieldChange { old: old.cloned(), new: new.cloned() }));
+    };
+    let mut old_values = old.into_iter().flat_map(Item::values).peekable();
     for (name, value) in new.values() {
-        let old_value = old_values.remove(name);
+        while let Some((lost, old_value)) = old_values.next_if(|(old_name, _)| *old_name < name) {
+            note(lost, Some(old_value), None);
+        }
+        let old_value = old_values.next_if(|(old_name, _)| *old_name == name).map(|(_, value)| value);
         if !old_value.is_some_and(|old_value| is_same(old_value, value)) {
-            changed.insert(name.to_owned(), FieldChange { old: old_value.cloned(), new: Some(value.clone()) });
+            note(name, old_value, Some(value));
         }
     }
-
-    // The new state lacks the fields that are left.
-    for (name, old_value) in old_values {
-        changed.insert(name.to_owned(), FieldChange { old: Some(old_value.clone()), new: None });
-    }
-    changed
+    old_values.for_each(|(lost, old_value)| note(lost, Some(old_value), None));
+    BTreeMap::from_iter(changed)
 }
 
 /// Returns whether two values differ at most in how a number is written. PostgreSQL rewrites the numbers that it stores.

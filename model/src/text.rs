@@ -49,31 +49,21 @@ pub fn fold(text: &str) -> String {
     folded
 }
 
-/// Separates the words of an item from its amounts. It is white space, so no word of a search has it.
-pub const AMOUNTS_MARK: &str = "\x0b\x0c\x0b";
-
-/// Longest amount, in bytes. A GTIN is a word.
-const AMOUNT_SIZE_MAX: usize = 10;
-
-/// Returns whether a text looks like a price or a count, or like a part of one.
-pub fn is_amount(text: &str) -> bool {
-    (1..=AMOUNT_SIZE_MAX).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.')
-}
-
 /// Returns the text that is searched: title and fields in lower case, one line each. The title is not repeated. Lines with
-/// accents follow once more without them. Values that are [amounts](is_amount) come last, after [`AMOUNTS_MARK`], because
-/// they change often.
+/// accents follow once more without them.
 pub fn searchable(item: &Item) -> String {
     let mut text = item.title.to_lowercase();
-    let mut amounts = String::new();
+    let title_len = text.find('\n').unwrap_or(text.len());
     for (_, value) in item.values() {
-        push_text((&mut text, &mut amounts), value);
+        push_text(&mut text, title_len, value);
     }
+    if text.is_ascii() {
+        return text;
+    }
+
     let folded = |line: &str| Some(fold(line)).filter(|folded| folded != line);
     let plain: Vec<_> = text.lines().filter(|line| !line.is_ascii()).filter_map(folded).collect();
-    let words = plain.iter().fold(text, |text, line| text + "\n" + line);
-    let words = if words.contains(AMOUNTS_MARK) { words.replace('\x0b', " ") } else { words };
-    words + "\n" + AMOUNTS_MARK + &amounts + "\n"
+    plain.iter().fold(text, |text, line| text + "\n" + line)
 }
 
 /// Separates thousands by commas. A text that is no number stays as it is.
@@ -94,18 +84,17 @@ pub fn with_separators(number: &str) -> String {
     grouped
 }
 
-fn push_text((words, amounts): (&mut String, &mut String), value: &Value) {
+/// Adds a line for each value, unless it equals the first line, which has `title_len` bytes.
+fn push_text(text: &mut String, title_len: usize, value: &Value) {
     let line = match value {
         Value::Null => return,
         Value::Bool(_) | Value::Number(_) => value.to_string(),
         Value::String(string) => string.to_lowercase(),
-        Value::Array(values) => return values.iter().for_each(|value| push_text((words, amounts), value)),
-        Value::Object(map) => return map.values().for_each(|value| push_text((words, amounts), value)),
+        Value::Array(values) => return values.iter().for_each(|value| push_text(text, title_len, value)),
+        Value::Object(map) => return map.values().for_each(|value| push_text(text, title_len, value)),
     };
-    if is_amount(&line) {
-        amounts.extend(["\n", &line]);
-    } else if words.split('\n').next() != Some(&line) {
-        words.extend(["\n", &line]);
+    if text.get(..title_len) != Some(&line) {
+        text.extend(["\n", &line]);
     }
 }
 

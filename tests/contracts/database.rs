@@ -28,6 +28,7 @@ mod races;
 mod retention;
 mod runs;
 mod search;
+mod search_index;
 mod silence;
 mod traces;
 mod watchlist;
@@ -72,6 +73,7 @@ pub(crate) fn cases() -> Vec<Case> {
         products::cases(),
         definitions::cases(),
         search::cases(),
+        search_index::cases(),
         lists::cases(),
         files::cases(),
         dead_files::cases(),

@@ -19,8 +19,9 @@ pub(crate) struct Dialect {
     /// Adds the token of term `$1` and holder `$2` to the transaction, and locks the fence until the transaction ends.
     /// Returns the time in milliseconds, or no row if the token is not the current one.
     pub(crate) take_token: &'static str,
-    /// The same, but it also returns no row unless the database's owner has the id `$3`.
-    pub(crate) take_token_of_owner: &'static str,
+    /// The same for today's schema. It returns no row if `$3` is not null, and not the id of the database's owner. After the
+    /// time `now_ms`, it returns `revision` and `checksum` of the definitions.
+    pub(crate) begin_write: &'static str,
     /// Waits for the writes in progress, and keeps later ones waiting until the transaction ends. None if every transaction
     /// that writes does that anyway, as in SQLite.
     pub(crate) stop_writes: Option<&'static str>,
@@ -37,7 +38,7 @@ pub(crate) struct Dialect {
     pub(crate) commit: &'static str,
     /// Runs the checks that a commit would run, and rolls the transaction back.
     pub(crate) end_trial: &'static str,
-    /// Gives a long transaction more memory: for changed pages, or for the merges of the text index.
+    /// Gives a long transaction more memory: for its changed pages.
     pub(crate) raise_memory: &'static str,
     /// Commits such a transaction, and restores the usual settings.
     pub(crate) commit_long: &'static str,
@@ -47,12 +48,14 @@ pub(crate) struct Dialect {
     pub(crate) estimates: &'static str,
     /// Most bytes of a file's content in one statement.
     pub(crate) content_part_len: usize,
-    /// Whether each `value ->> 3` of a statement keeps its own copy of the row. See [`Dialect::for_large_rows`].
-    copies_row_per_column: bool,
+    /// Whether each `value ->> 3` of a statement keeps its own copy of the row. See `query::large_rows`.
+    pub(crate) copies_row_per_column: bool,
     /// Is 1 if `$PATH` is the path of a report, and else 0. It must be the expression of the indexes.
     is_report: &'static str,
-    /// The index that finds items by their text.
-    pub(crate) text_index: TextIndex,
+    /// The names of an item's fields, one on each line.
+    pub(crate) field_names: &'static str,
+    /// The bytes that an item's fields take in the table. It does not read them.
+    pub(crate) fields_size: &'static str,
     /// Condition: the item has the field `$FIELD`.
     pub(crate) has_field: &'static str,
     /// Condition: the field `$FIELD` of the item has the value `$VALUE` as text. Money is compared by its amount.
@@ -63,15 +66,6 @@ pub(crate) struct Dialect {
     pub(crate) columns: &'static str,
     /// Reads `$COLUMNS` of `$SOME` items once for each row of the query `$EACH`.
     for_each: &'static str,
-}
-
-/// How a database finds items by their text.
-pub(crate) enum TextIndex {
-    /// An index of PostgreSQL's `pg_trgm`, which the planner uses. The planner takes a word for rare if one item in a
-    /// hundred has it, so a search counts the words in a sample of the table.
-    Trigram,
-    /// A table of SQLite's FTS5, which counts matches by itself.
-    Fts5,
 }
 
 impl Dialect {
@@ -86,27 +80,6 @@ impl Dialect {
             .fold(statement, |text, (old, new)| if text.contains(old) { text.replace(old, new) } else { text })
     }
 
-    /// Prepares a statement that takes many columns from rows of JSON which may have megabytes. Its tables must have no
-    /// column `key`.
-    ///
-    /// SQLite gives an operator with a constant operand registers of its own, which keep their values until the statement
-    /// ends. So 23 columns hold 23 copies of the row: 184 MiB for an item of 4 MiB. `value ->> (3 + 0 * key)` is no
-    /// constant, because `key` is the number of the row, and so all columns share one register.
-    pub(crate) fn for_large_rows(&self, statement: &str) -> String {
-        const COLUMN: &str = "value ->> ";
-        if !self.copies_row_per_column {
-            return statement.to_owned();
-        }
-
-        let mut parts = statement.split(COLUMN);
-        let mut prepared = parts.next().unwrap_or_default().to_owned();
-        for part in parts {
-            let (index, rest) = part.split_at(part.find(|char: char| !char.is_ascii_digit()).unwrap_or(part.len()));
-            prepared.extend([COLUMN, "(", index, " + 0 * key)", rest]);
-        }
-        prepared
-    }
-
     /// Returns an expression that is 1 if this column has the path of a scraper's report, and else 0.
     pub(crate) fn is_report(&self, column: &str) -> String {
         self.is_report.replace("$PATH", column)
@@ -119,25 +92,37 @@ impl Dialect {
     }
 }
 
-/// Returns [`Dialect::take_token`] with a further condition on the fence.
+/// Returns [`Dialect::take_token`] or [`Dialect::begin_write`].
 macro_rules! take_token {
+    ($database:ident) => {
+        take_token!($database, "", "")
+    };
+    ($database:ident, begin_write) => {
+        take_token!(
+            $database,
+            ", (SELECT revision FROM definition_head) AS revision, (SELECT checksum FROM definition_head) AS checksum",
+            "AND COALESCE(owner, '') = COALESCE($3, owner, '')"
+        )
+    };
     // FOR SHARE blocks promotions until the transaction ends. FOR KEY SHARE would not, because they change no key.
-    (postgres, $condition:literal) => {
+    (postgres, $columns:literal, $condition:literal) => {
         concat!(
-            "SELECT CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000 AS BIGINT)
-            FROM fence, set_config('symphony.token', $1::bigint || ':' || $2::bigint, true),
+            "SELECT CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000 AS BIGINT) AS now_ms",
+            $columns,
+            " FROM fence, set_config('symphony.token', $1::bigint || ':' || $2::bigint, true),
                 pg_advisory_xact_lock_shared('fence'::regclass::oid::int, 0)
             WHERE resource = 'leader' AND term = $1 AND holder = $2 ",
             $condition,
             " FOR SHARE OF fence"
         )
     };
-    (sqlite, $condition:literal) => {
+    (sqlite, $columns:literal, $condition:literal) => {
         concat!(
             "INSERT INTO token (term, holder)
             SELECT term, holder FROM fence WHERE resource = 'leader' AND term = $1 AND holder = $2 ",
             $condition,
-            " RETURNING CAST(unixepoch('subsec') * 1000 AS INTEGER)"
+            " RETURNING CAST(unixepoch('subsec') * 1000 AS INTEGER) AS now_ms",
+            $columns
         )
     };
 }
@@ -150,8 +135,8 @@ static POSTGRES: Dialect = Dialect {
     // Autovacuum yields its lock only after `deadlock_timeout`, which is one second by default.
     migration_patience: Some("SET LOCAL lock_timeout = '1500ms'"),
     has_table: "SELECT 1 FROM pg_tables WHERE schemaname = current_schema() AND tablename = $1",
-    take_token: take_token!(postgres, ""),
-    take_token_of_owner: take_token!(postgres, "AND COALESCE(owner, '') = $3"),
+    take_token: take_token!(postgres),
+    begin_write: take_token!(postgres, begin_write),
     // Writes lock the row of the fence FOR SHARE, and such a lock overtakes a transaction that waits to update the row. So
     // overlapping writes could keep that transaction waiting for ever. Advisory locks are granted in order.
     stop_writes: Some("SELECT 1 FROM pg_advisory_xact_lock('fence'::regclass::oid::int, 0)"),
@@ -189,7 +174,8 @@ static POSTGRES: Dialect = Dialect {
     content_part_len: 8 * 1024 * 1024,
     copies_row_per_column: false,
     is_report: "(CAST($PATH ~ '-[0-9]{8}T[0-9]{6}Z-[0-9a-f]{8}(-part[0-9]{3}of[0-9]{3})?[.](csv|json)$' AS INTEGER))",
-    text_index: TextIndex::Trigram,
+    field_names: r"array_to_string(ARRAY(SELECT jsonb_object_keys(fields)), E'\n')",
+    fields_size: "pg_column_size(fields)",
     has_field: "fields ? $FIELD",
     field_is: "COALESCE(fields -> $FIELD ->> 'amount', fields ->> $FIELD) = $VALUE",
     snapshot: "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY",
@@ -213,6 +199,10 @@ static SQLITE: Dialect = Dialect {
             "= ANY (ARRAY(SELECT CAST(value ->> 0 AS BIGINT) FROM jsonb_array_elements($1::jsonb)))",
             "IN (SELECT CAST(value ->> 0 AS BIGINT) FROM jsonb_each($1))",
         ),
+        // PostgreSQL can join by ANY only through the index. With `=`, it would read all of a small table for one row.
+        ("= ANY (ARRAY[later.id])", "= later.id"),
+        // A row of PostgreSQL without `xmax` has no lock. SQLite has no locks on rows.
+        ("xmax <> '0'", "false"),
         // `json_each` would write and parse the row again for each of its elements.
         ("jsonb_array_elements($1::jsonb)", "jsonb_each($1)"),
         // The database's clock counts, because those of leaders differ. `now()` would be the time when the transaction
@@ -233,8 +223,8 @@ static SQLITE: Dialect = Dialect {
     migration_setup: "PRAGMA busy_timeout = 30000",
     migration_patience: None,
     has_table: "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = $1",
-    take_token: take_token!(sqlite, ""),
-    take_token_of_owner: take_token!(sqlite, "AND COALESCE(owner, '') = $3"),
+    take_token: take_token!(sqlite),
+    begin_write: take_token!(sqlite, begin_write),
     stop_writes: None,
     locked_tables: None,
     locked_item: None,
@@ -266,14 +256,15 @@ static SQLITE: Dialect = Dialect {
     '*-[12][0-9][0-9][0-9][01]???T[0-2]?????Z-[0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f].csv'
     OR replace($PATH, '.json', '.csv') GLOB
     '*-[12][0-9][0-9][0-9][01]???T[0-2]?????Z-[0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f]-part???of???.csv')",
-    text_index: TextIndex::Fts5,
+    field_names: "(SELECT group_concat(key, char(10)) FROM json_each(items.fields))",
+    fields_size: "octet_length(fields)",
     // `json_each` instead of a JSON path, because a field may have any name.
     has_field: "EXISTS (SELECT 1 FROM json_each(items.fields) AS field WHERE field.key = $FIELD)",
     field_is: "EXISTS (SELECT 1 FROM json_each(items.fields) AS field WHERE field.key = $FIELD AND $VALUE =
         CASE WHEN field.type = 'object' THEN COALESCE(field.value ->> 'amount', field.value)
         WHEN field.type IN ('true', 'false') THEN field.type ELSE CAST(field.value AS TEXT) END)",
     snapshot: "BEGIN",
-    // The number of an item is only for the text index, which gives it anew.
+    // The number of an item is only its row's key, which SQLite gives anew.
     columns: "
         SELECT name, CASE type WHEN 'INTEGER' THEN 'number' WHEN 'BLOB' THEN 'bytes' ELSE 'text' END AS kind
         FROM pragma_table_info($1) WHERE name <> 'number' ORDER BY cid",
@@ -283,13 +274,6 @@ static SQLITE: Dialect = Dialect {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn no_column_of_a_large_row_has_a_constant_index_in_sqlite() {
-        let statement = "SELECT value ->> 0, CAST(value ->> 12 AS BIGINT)";
-        let prepared = "SELECT value ->> (0 + 0 * key), CAST(value ->> (12 + 0 * key) AS BIGINT)";
-        assert_eq!([&SQLITE, &POSTGRES].map(|dialect| dialect.for_large_rows(statement)), [prepared, statement]);
-    }
 
     #[test]
     fn reports_are_told_by_the_indexed_expressions() {

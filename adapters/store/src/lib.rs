@@ -28,7 +28,7 @@
 //! `transfer` compose their statements, and a few others vary a phrase. `log.filter = "sqlx::query=debug"` shows each as an escaped
 //! string, without the values of its parameters.
 //!
-//! A module uses only those above it, except that some call `prices` and `erasure::barriers`.
+//! A module uses only those above it, except that some call `prices`, `erasure::barriers` and `search::segments`.
 //!
 //! This crate promises nothing to other programs.
 
@@ -41,6 +41,7 @@ mod heavy;
 /// Runs statements: their parameters, their rows, and pages of rows.
 mod query {
     pub(crate) mod cursor;
+    mod large_rows;
     pub(crate) mod row;
     pub(crate) mod session;
     pub(crate) mod sweep;
@@ -136,12 +137,14 @@ mod items {
 /// Reads items: one by its id, or lists by search, filter and order.
 mod search {
     mod filter;
-    mod index;
     mod items;
     pub(crate) mod list;
+    mod lookup;
     pub(crate) mod order;
+    mod postings;
     pub(crate) mod row;
     pub(crate) mod scan;
+    pub(crate) mod segments;
 }
 
 /// The notices about problems: their begin, their end and their withdrawal.
@@ -264,7 +267,7 @@ pub use self::{
     },
     files::dead::cut_reason,
     heavy::{HeavyPermit, with_heavy_permit},
-    items::{batch::MessageBatch, trial::TrialScope},
+    items::{batch::MessageBatch, messages::Attempt, trial::TrialScope},
     mails::{
         channels::{MAIL_SERVER, ReceiverSettings},
         stuck::StuckNotices,
@@ -285,7 +288,7 @@ pub use self::{
     rollback::Rollback,
     run_messages::RunReport,
     schema::check::check,
-    search::scan::ItemScan,
+    search::{scan::ItemScan, segments::SearchIndexer},
     sites::summary::RunSummary,
     status::DeadCounts,
     store::Store,

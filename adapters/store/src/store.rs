@@ -181,6 +181,11 @@ impl Store {
         Ok(Session { connection: self.database.session().await?, dialect: self.dialect })
     }
 
+    /// Begins a transaction that reads the database as it is at one moment. End it with `COMMIT`.
+    pub(crate) async fn snapshot(&self) -> Result<Session, DatabaseError> {
+        Ok(Session { connection: self.database.begin(self.dialect.snapshot).await?, dialect: self.dialect })
+    }
+
     /// Runs one statement that writes, outside a transaction and without a token. The triggers refuse that for all data, so
     /// this is only for the fence and for the database's own files.
     pub(crate) async fn write_unfenced(&self, statement: &'static str) -> Result<(), DatabaseError> {

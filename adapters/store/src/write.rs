@@ -5,10 +5,12 @@
 //! current token, so code that skips [`Write::begin`] cannot write either.
 
 use futures_util::future::BoxFuture;
+use serde::Deserialize;
 use symphony_adapters::sql::DatabaseError;
 use symphony_model::records::{Leader, Token};
 
 use crate::confirmed::{AddedChanges, ConfirmedChanges};
+use crate::definitions::latest::DefinitionHead;
 use crate::fence::admission;
 use crate::query::session::{Parameters, Session};
 use crate::store::Store;
@@ -20,10 +22,16 @@ pub(crate) struct Write {
     pub(crate) now_ms: i64,
     /// The term of the token.
     pub(crate) term: u64,
+    /// The state of the definitions when the transaction began.
+    pub(crate) definitions: Option<DefinitionHead>,
     /// The changes that this transaction has added.
     pub(crate) added: Option<AddedChanges>,
     /// Whether anything was ever erased. It is known once the transaction holds the lock of the changes.
     pub(crate) has_erased: bool,
+    /// No segment of the search index ends after this time. It is known from the same moment on.
+    pub(crate) indexed_until_ms: i64,
+    /// Whether another client may have locked the row of an item that this transaction has read.
+    pub(crate) may_meet_lock: bool,
     /// Remembers `added` after the commit, so that the process notices if the database loses these changes.
     confirmed: ConfirmedChanges,
 }
@@ -41,12 +49,15 @@ impl Write {
         mut session: Session,
         token: &Token,
     ) -> Result<Self, DatabaseError> {
-        let taken = match owner_id {
-            Some(id) => session.run(session.dialect.take_token_of_owner, &[&token.term, &token.holder, &id]),
-            None => session.run(session.dialect.take_token, &[&token.term, &token.holder]),
-        };
-        // The statement returns the time if the fence has this token, and otherwise no row.
-        let Some(now_ms) = taken.await?.value()? else {
+        #[derive(Deserialize)]
+        struct BegunRow {
+            now_ms: i64,
+            revision: Option<i64>,
+            checksum: Option<i64>,
+        }
+        // The statement returns a row only if the fence has this token.
+        let begun = session.run(session.dialect.begin_write, &[&token.term, &token.holder, &owner_id]).await?;
+        let Some(BegunRow { now_ms, revision, checksum }) = begun.first()? else {
             let leader = leader(&mut session, owner_id).await?;
             session.connection.end("ROLLBACK").await?;
             return Err(DatabaseError::Fenced(leader));
@@ -55,8 +66,15 @@ impl Write {
             session,
             now_ms,
             term: token.term,
+            definitions: revision.zip(checksum).map(|(revision, checksum)| DefinitionHead {
+                revision,
+                checksum,
+                term: token.term,
+            }),
             added: None,
             has_erased: false,
+            indexed_until_ms: i64::MAX,
+            may_meet_lock: false,
             confirmed: store.confirmed.clone(),
         })
     }

@@ -1,9 +1,13 @@
 //! Measures how the web node's response times depend on the length of the tables, and the memory of an export.
 
-use std::{collections::BTreeMap, time::Instant};
+use std::{
+    collections::BTreeMap,
+    time::{Duration, Instant},
+};
 
 use sha2::{Digest as _, Sha256};
 use sqlx::AssertSqlSafe;
+use tokio::time::sleep;
 
 use super::{
     median,
@@ -12,6 +16,9 @@ use super::{
 
 /// Number of requests for each page.
 const LOOKS: usize = 21;
+
+/// The leader leaves fewer items than this out of the search index.
+const SEGMENT_LEN: i64 = 4096;
 
 /// Median response times in milliseconds, by the name of the query.
 pub(super) type Pages = BTreeMap<&'static str, f64>;
@@ -23,6 +30,11 @@ pub(super) async fn with_rows(stage: &Stage, rows: usize) -> Pages {
     let mut session = stage.session().await;
     for script in [format!("BEGIN; {TAKE_TOKEN}; {fill} COMMIT"), "VACUUM ANALYZE".to_owned()] {
         sqlx::raw_sql(AssertSqlSafe(script)).execute(&mut session).await.expect("rows");
+    }
+    let tail =
+        "SELECT COUNT(*) FROM items WHERE stored_at_ms > (SELECT COALESCE(MAX(last_at_ms), 0) FROM search_segments)";
+    while sqlx::query_scalar::<_, i64>(tail).fetch_one(&mut session).await.expect("the tail") >= SEGMENT_LEN {
+        sleep(Duration::from_secs(1)).await;
     }
     let id = hex::encode(&Sha256::digest(one.to_string())[..8]);
     // Cursors that point to the middle of their lists.

@@ -1,6 +1,6 @@
 -- Fills the tables with $ROWS items, ten changes for each, and a report for every ten items. The site `tiny` has the
 -- oldest rows, and the latest fifth of the items is gone, so that a list that lacks an index has far to read.
-TRUNCATE items, item_texts, changes_packed, sites, files, file_ledger;
+TRUNCATE items, search_segments, search_parts, changes_packed, sites, files, file_ledger;
 
 CREATE TEMPORARY TABLE made ON COMMIT DROP AS
 SELECT n, left(encode(sha256(n::TEXT::BYTEA), 'hex'), 16) AS id,
@@ -19,7 +19,7 @@ SELECT id, site, 'http://shop/products/' || n, 'Product ' || n,
         'price', jsonb_build_object('amount', amount::TEXT, 'currency', currency))
         || CASE n WHEN $ONE THEN '{"odd one": true}'::JSONB ELSE '{}'::JSONB END,
     'product ' || n || E'\nlamps\nserial-' || n || CASE n WHEN $ONE THEN E'\nzeppelin' ELSE '' END
-        || CASE hashint4(n) % 100 WHEN 0 THEN E'\nairship' ELSE '' END || E'\n\x0b\x0c\x0b\n' || amount || E'\n',
+        || CASE hashint4(n) % 100 WHEN 0 THEN E'\nairship' ELSE '' END || E'\n' || amount,
     n, n, n, 1, 1, n, n, CASE WHEN n > $ROWS * 0.8 THEN now_ms END, 'product ' || n, currency, amount * 1000000,
     '{"amount":"' || old_amount || '","currency":"' || currency || '"}',
     CASE WHEN old_amount IS NOT NULL THEN now_ms - n % 337 * 3600000::BIGINT END,

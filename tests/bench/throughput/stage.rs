@@ -203,8 +203,9 @@ impl Stage {
 
     /// Empties the tables. Returns `false` after a deadlock with the leader, which locks them in another order.
     async fn try_truncate(&self) -> bool {
-        let script =
-            format!("BEGIN; {TAKE_TOKEN}; TRUNCATE items, item_texts, inbox, changes_packed, alerts, mails; COMMIT");
+        let script = format!(
+            "BEGIN; {TAKE_TOKEN}; TRUNCATE items, search_segments, search_parts, inbox, changes_packed, alerts, mails; COMMIT"
+        );
         match sqlx::raw_sql(sqlx::AssertSqlSafe(script)).execute(&mut self.session().await).await {
             Ok(_) => true,
             Err(sqlx::Error::Database(error)) if error.code().as_deref() == Some(DEADLOCK) => false,

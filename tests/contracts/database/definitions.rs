@@ -11,18 +11,19 @@ use symphony_model::{
     records::{Incoming, Outcome, Token},
     run::{RunFinding, RunMessage, RunResult},
 };
-use symphony_store::Store;
+use symphony_store::{Attempt, Store};
 use symphony_tests::database::Database;
 
 use super::{
     alerts::rule,
     assert_fenced, assert_invalid,
-    changes::{all, priced, run},
+    changes::{all, checked, priced, run},
     incoming, item, leader, message, open_as_leader, promises,
 };
 
 promises! {
     quick: [
+        a_batch_is_not_stored_with_the_rules_of_an_earlier_head,
         only_the_leader_declares_and_only_a_change_is_written,
         a_source_that_was_overruled_while_it_was_silent_declares_again,
         scrapers_that_never_return_do_not_pile_up,
@@ -85,6 +86,21 @@ async fn listed(database: &Database) -> Vec<(String, State)> {
 
 fn of_site(site: &str, number: usize, scraped_at_ms: i64) -> Incoming {
     message(&format!("{site}-{number}-{scraped_at_ms}"), Item { site: site.into(), scraped_at_ms, ..item(number) })
+}
+
+async fn a_batch_is_not_stored_with_the_rules_of_an_earlier_head(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let rules = Rules::default();
+    let earlier = database.definition_head().await.unwrap();
+    declare(&database, &token, &[site("shop", "a")]).await;
+
+    let attempt = database.store_batch_at(&token, earlier, checked([incoming(1)], &Default::default()), &rules).await;
+    let Ok(Attempt::Outdated(batch)) = attempt else { panic!("the batch is not returned") };
+    let head = database.definition_head().await.unwrap();
+    let Ok(Attempt::Stored(receipts)) = database.store_batch_at(&token, head, batch, &rules).await else {
+        panic!("the batch is not stored")
+    };
+    assert_eq!(receipts[0].outcome, Outcome::Stored);
 }
 
 async fn only_the_leader_declares_and_only_a_change_is_written(url: String) {

@@ -35,7 +35,7 @@ promises! {
     ],
 }
 
-/// Occurs in every text of the customer. An index of trigrams would have its parts.
+/// Occurs in every text of the customer.
 const SECRET: &str = "quixotry";
 
 const REPORT: &str = "/quixotry-ltd-20260301T000000Z-5f3a9c01.csv";
@@ -79,7 +79,7 @@ async fn fill(database: &Database, token: &Token, meters: [(&str, &str); 2]) {
     Store::store_items(database, token, &[reading(id, site, 5_000, 5)], &rules).await.unwrap();
 }
 
-async fn erase(database: &Store, token: &Token, target: Target, allows_resend: bool) -> ErasureCounts {
+pub(super) async fn erase(database: &Store, token: &Token, target: Target, allows_resend: bool) -> ErasureCounts {
     let job = database.plan_erasure(target, allows_resend).await.unwrap();
     let counts = database.count_erasure(&job, &is_list).await.unwrap().unwrap();
     database.begin_erasure(token, &job).await.unwrap();
@@ -94,7 +94,7 @@ fn is_list(path: &str) -> bool {
 }
 
 /// Returns the tables in which any column of any row has a text.
-async fn tables_with(url: &str, text: &str) -> Vec<String> {
+pub(super) async fn tables_with(url: &str, text: &str) -> Vec<String> {
     let mut session = AnyConnection::connect(url).await.unwrap();
     let columns = if is_sqlite(url) {
         "SELECT tables.name, columns.name FROM sqlite_schema AS tables, pragma_table_info(tables.name) AS columns \

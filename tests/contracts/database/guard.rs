@@ -95,7 +95,7 @@ async fn the_current_token_lets_writes_pass_and_ends_with_its_transaction(url: S
         execute(&mut session, "DELETE FROM token").await.unwrap();
     }
     execute(&mut session, "COMMIT").await.unwrap();
-    assert_eq!(all_rows(&mut session).await, [[0; 7].as_slice(), &[1; 25], &[2]].concat());
+    assert_eq!(all_rows(&mut session).await, [[0; 7].as_slice(), &[1; 27], &[2]].concat());
     assert_refused(&mut session, WRITES[0]).await;
 }
 
@@ -155,7 +155,7 @@ async fn every_table_of_data_has_the_guard_against_every_kind_of_change(url: Str
     assert_eq!(all_rows(&mut session).await, before);
 }
 
-/// Lists every data table with its first column. Views and the full-text index are left out, because they are derived.
+/// Lists every data table with its first column. Views, and the constant table behind some of them, are left out.
 const COLUMNS_SQLITE: &str = "SELECT tables.name, columns.name FROM sqlite_schema AS tables, \
                               pragma_table_info(tables.name) AS columns WHERE tables.type = 'table' AND columns.cid = 0 \
                               AND tables.name NOT LIKE 'sqlite_%' AND tables.name NOT LIKE '_sqlx_%' \
@@ -213,7 +213,8 @@ async fn filled(url: &str) -> (Database, AnyConnection) {
                 INSERT INTO item_moves VALUES ('a', 'b', 'i', 1, 0); INSERT INTO told_news VALUES ('s', 'r', 1, '{}', 1); \
                 INSERT INTO late_changes (arrival, is_late, place, item_id, site, at_ms, stored_at_ms) VALUES (1, 1, 0, 'i', 's', 1, 1); \
                 INSERT INTO erasure_barriers VALUES ('k', 1, 't'); INSERT INTO erased_changes VALUES (9, 1); \
-                INSERT INTO silences VALUES ('r', 's', 'i', 1); \
+                INSERT INTO silences VALUES ('r', 's', 'i', 1); INSERT INTO search_segments VALUES (1, 0, NULL, NULL); \
+                INSERT INTO search_parts SELECT 1, content FROM files; \
                 INSERT INTO tracked_products VALUES ('n', 'u', 's', NULL, 0, '{}', '{}', '{}')";
     as_leader(url, &leader.token, rows).await;
     (database, AnyConnection::connect(url).await.unwrap())
@@ -261,7 +262,7 @@ async fn all_rows(session: &mut AnyConnection) -> Vec<i64> {
         .chain(others)
         .chain(["list_links", "last_lists", "preferences", "credentials", "matches", "clock"])
         .chain(["tracked_products", "product_pictures", "item_moves", "told_news", "late_changes"])
-        .chain(["erasure_barriers", "erased_changes", "silences"])
+        .chain(["erasure_barriers", "erased_changes", "silences", "search_segments", "search_parts"])
         .chain(definitions)
     {
         let count = AssertSqlSafe(format!("SELECT COUNT(*) FROM {table}"));

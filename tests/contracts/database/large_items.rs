@@ -19,6 +19,9 @@ use super::{
 };
 
 promises! {
+    quick: [
+        a_long_text_changes_nothing_else_that_is_stored,
+    ],
     timed: [
         large_states_of_one_item_are_applied_in_the_order_of_their_times,
         small_messages_replace_large_items,
@@ -54,6 +57,35 @@ async fn stream(store: &Store) -> Vec<Vec<Change>> {
             return pages;
         }
     }
+}
+
+/// SQLite gets long rows in another way than short ones. The states pass each statement that writes items or changes.
+async fn a_long_text_changes_nothing_else_that_is_stored(url: String) {
+    const UNIT: &str = "\"ä\"\\\n\0";
+    let (database, token) = open_as_leader(&url).await;
+    let mut stored = Vec::new();
+    for repeats in [1, 20_000] {
+        let id = format!("item-{repeats}");
+        for (at_ms, title, amount) in [(10, "null", "5"), (30, "null", "4.50"), (40, "[1]", "4"), (20, "late", "6")] {
+            let text = format!("{}{at_ms}", UNIT.repeat(repeats));
+            let fields = json!({"price": {"amount": amount, "currency": "EUR"}, "text": text, "big": 1e17});
+            let fields = serde_json::from_value(fields).unwrap();
+            let state = Item { id: id.clone(), title: title.into(), fields, scraped_at_ms: at_ms, ..item(0) };
+            database.store_items(&token, &[message(&format!("{id}-{at_ms}"), state)]).await.unwrap();
+        }
+        assert_eq!(database.retire_items(&token, "shop", std::slice::from_ref(&id), 50).await.unwrap(), 1);
+
+        let listed = Store::item(&database, &id).await.unwrap().unwrap();
+        let query = ChangeQuery { item: Some(id.clone()), late: true, ..ChangeQuery::default() };
+        let history = database.history(&query).await.unwrap().rows;
+        let history: Vec<_> = history.iter().map(|change| (change.kind, change.at_ms, &change.values)).collect();
+        assert_eq!(history.len(), 5);
+
+        let all = json!([listed.stored.item, listed.stored.revision, listed.gone_at_ms, listed.old_price, history]);
+        let units = json!(UNIT.replace('\0', "\u{fffd}").repeat(repeats)).to_string();
+        stored.push(all.to_string().replace(&units[1..units.len() - 1], "…").replace(&id, "id"));
+    }
+    assert_eq!(stored[0], stored[1]);
 }
 
 async fn large_states_of_one_item_are_applied_in_the_order_of_their_times(url: String) {

@@ -1,4 +1,4 @@
-//! What makes a changed price cheap: packed changes, the index of amounts, and fingerprints. Earlier releases know none.
+//! What makes a changed price cheap: packed changes and fingerprints. Earlier releases know neither.
 
 use serde_json::{Value, json};
 use sqlx::{AnyConnection, Connection as _};
@@ -107,12 +107,15 @@ async fn an_earlier_release_reads_and_writes_the_same_rows(url: String) {
         found
     };
     assert_eq!(fingerprint().await, Some(Fingerprint::of(&item(1))));
-    if is_sqlite(&url) {
-        let search = "SELECT id FROM items WHERE number IN (SELECT rowid FROM items_text WHERE items_text MATCH $1)";
-        let search = sqlx::query_scalar(search).bind(r#"search_text : "lamps" AND search_text : "12.30""#);
-        let ids: Vec<String> = search.fetch_all(&mut session).await.unwrap();
-        assert_eq!(ids, [item(1).id]);
-    }
+    let search = if is_sqlite(&url) {
+        r#"SELECT id FROM items WHERE number IN (
+            SELECT rowid FROM items_text_amounts WHERE items_text_amounts MATCH 'amounts : "12.30"'
+            INTERSECT SELECT rowid FROM items_text_words WHERE items_text_words MATCH 'search_text : "lamps"' ORDER BY 1)"#
+    } else {
+        r"SELECT id FROM item_texts WHERE words LIKE E'%\nlamps\n%' AND words LIKE '%12.30%' AND names ? 'price'"
+    };
+    let ids: Vec<String> = sqlx::query_scalar(search).fetch_all(&mut session).await.unwrap();
+    assert_eq!(ids, [item(1).id]);
 
     let Token { term, holder } = token;
     let end = if is_sqlite(&url) { "DELETE FROM token; COMMIT" } else { "COMMIT" };

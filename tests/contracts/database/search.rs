@@ -1,9 +1,10 @@
 //! Lists of items: order, search, filters.
 
-use std::collections::HashSet;
+use std::{collections::HashSet, time::Duration};
 
 use serde_json::json;
 use symphony_model::{item::Item, listing::ItemSelection, records::Incoming};
+use symphony_store::SearchIndexer;
 use symphony_tests::database::Database;
 
 use super::{assert_invalid, incoming, item, message, open_as_leader, promises};
@@ -156,33 +157,41 @@ async fn a_changed_item_is_found_by_what_it_says_now(url: String) {
     assert_eq!([by("teapot", None).await, by("brass", Some("surface")).await], [1, 1]);
 }
 
-/// The index finds a rare word in one request. For words that are frequent or not indexed, each request scans a bounded
+/// A rare word is found in one request, before and after it is indexed. For words that are frequent or not indexed, each request scans a bounded
 /// part of the list.
 async fn what_is_rare_is_found_at_once_and_all_else_in_bounded_steps(url: String) {
     const ITEMS: usize = 40_500;
     let (database, token) = open_as_leader(&url).await;
-    let oldest = Item { title: "Xy Zeppelin".into(), fields: [("lift".to_owned(), json!("helium"))].into(), ..item(0) };
+    let oldest =
+        Item { title: "Xy Zeppelin aba-bab".into(), fields: [("lift".to_owned(), json!("helium"))].into(), ..item(0) };
     database.store_items(&token, &[message("oldest", oldest.clone())]).await.unwrap();
     let numbers: Vec<_> = (1..ITEMS).collect();
     for numbers in numbers.chunks(500) {
         let mut batch: Vec<_> = numbers.iter().copied().map(incoming).collect();
-        // Put the word into so many of the oldest items that every sample contains it.
-        batch.iter_mut().filter(|_| numbers[0] < 30_000).for_each(|one| one.item.title += " stovepipe");
+        batch.iter_mut().filter(|_| numbers[0] < 30_000).for_each(|one| one.item.title += " stovepipe aba-b a-bab");
         database.store_items(&token, &batch).await.unwrap();
     }
+    assert_searches(&database, &oldest).await;
+    SearchIndexer::default().run(&database, &token, Duration::ZERO).await.unwrap();
+    assert_searches(&database, &oldest).await;
+}
+
+async fn assert_searches(database: &Database, oldest: &Item) {
     let some = |text: &str| Some(text.to_owned());
     for query in [
         ItemSelection { search: some("zeppelin"), ..ItemSelection::default() },
         ItemSelection { search: some("xy eppel"), ..ItemSelection::default() },
+        // Thousands of items have these trigrams.
+        ItemSelection { search: some("aba-bab"), ..ItemSelection::default() },
         ItemSelection { field: some("lift"), ..ItemSelection::default() },
         ItemSelection { field: some("lift"), value: some("helium"), site: some("shop"), ..ItemSelection::default() },
     ] {
-        assert_eq!(ids(&database, &query).await, [oldest.id.as_str()], "{query:?}");
+        assert_eq!(ids(database, &query).await, [oldest.id.as_str()], "{query:?}");
     }
     let nothing = ItemSelection { search: some("dirigible"), ..ItemSelection::default() };
     assert_eq!(database.items(&nothing).await.unwrap().next, None);
     let common = ItemSelection { search: some("product 12.30"), ..ItemSelection::default() };
-    assert_eq!(ids(&database, &common).await.len(), 50);
+    assert_eq!(ids(database, &common).await.len(), 50);
 
     // The index would have to read all matches to find the latest, so the list is scanned.
     let aged = ItemSelection { search: some("stovepipe"), ..ItemSelection::default() };

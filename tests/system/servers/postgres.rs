@@ -13,7 +13,7 @@ use symphony_model::{
     listing::ItemSelection,
     records::{Outcome, Token},
 };
-use symphony_store::DatabaseError;
+use symphony_store::{DatabaseError, SearchIndexer};
 use symphony_test_support::until;
 use symphony_tests::{
     database::{Database, assert_fenced, incoming, leader, open_as_leader, run},
@@ -62,7 +62,7 @@ pub(crate) fn trials() -> Vec<Trial> {
         an_unreachable_table_is_unavailable_and_not_the_messages_fault,
         a_turn_is_one_process_s_until_it_ends,
         installations_in_two_schemas_share_no_locks,
-        a_rare_word_costs_no_more_of_the_index_beside_a_common_one,
+        a_search_for_a_rare_word_reads_few_items,
         a_page_of_a_long_history_reads_only_its_own_rows,
         a_table_that_has_grown_is_not_read_with_the_plan_for_a_small_one,
     ];
@@ -332,35 +332,37 @@ async fn a_database_that_comes_back_is_used_again() {
     assert_eq!(database.store_items(&token, &[incoming(2)]).await.unwrap(), [Outcome::Stored]);
 }
 
-/// A common word has an index entry for every row. The cost is counted in index pages, because times are unreliable.
-async fn a_rare_word_costs_no_more_of_the_index_beside_a_common_one(url: String) {
-    const ITEMS: usize = 40_000;
-    const INDEX_PAGES: &str =
-        "SELECT idx_blks_read + idx_blks_hit FROM pg_statio_user_indexes WHERE indexrelname = 'items_by_text'";
-    let (database, _) = open_as_leader(&url).await;
-    database.close().await;
+/// The cost is counted in rows, because times are unreliable.
+async fn a_search_for_a_rare_word_reads_few_items(url: String) {
+    // Ten segments of the index, and a tail of ten items.
+    const ITEMS: usize = 40_970;
+    const ROWS_READ: &str = "SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_user_tables WHERE relname = 'items'";
+    let (database, token) = open_as_leader(&url).await;
     let mut session = PgConnection::connect(&url).await.unwrap();
     let fill = format!(
         "BEGIN; SELECT set_config('symphony.token', '1:1', true); \
          INSERT INTO items SELECT 'item-' || n, 'shop', '', 'Product ' || n, '{{}}', \
-         E'product ' || n || E'\\nlamps\\nserial-' || n, n, n, n, 1, 1 FROM generate_series(1, {ITEMS}) AS n; COMMIT",
+         E'product ' || n || E'\\nlamps\\nserial-' || n, n, n, n, 1, 1 FROM generate_series(1, {ITEMS}) AS n; \
+         UPDATE items SET derived_at_ms = stored_at_ms; COMMIT",
     );
     for script in [fill, "VACUUM ANALYZE".to_owned()] {
         sqlx::raw_sql(sqlx::AssertSqlSafe(script)).execute(&mut session).await.unwrap();
     }
     session.close().await.unwrap();
+    SearchIndexer::default().run(&database, &token, Duration::ZERO).await.unwrap();
+    database.close().await;
+
     let mut session = PgConnection::connect(&url).await.unwrap();
-    let mut pages = Vec::new();
     for search in ["31415", "product 31415", "lamps 31415 al serial-"] {
-        let before = statistic(&mut session, INDEX_PAGES).await;
+        let before = statistic(&mut session, ROWS_READ).await;
         let database = Database::open(&url).await.unwrap();
         let query = ItemSelection { search: Some(search.into()), ..ItemSelection::default() };
         let found = database.items(&query).await.unwrap().rows;
         assert_eq!(found.iter().map(|stored| stored.item.id.as_str()).collect::<Vec<_>>(), ["item-31415"]);
         database.close().await;
-        pages.push(statistic(&mut session, INDEX_PAGES).await - before);
+        let rows = statistic(&mut session, ROWS_READ).await - before;
+        assert!((1..50).contains(&rows), "{search}: {rows}");
     }
-    assert!(pages[0] > 0 && pages.iter().all(|other| *other <= pages[0]), "{pages:?}");
 }
 
 async fn a_page_of_a_long_history_reads_only_its_own_rows(url: String) {
@@ -403,24 +405,24 @@ async fn statistic(session: &mut PgConnection, query: &'static str) -> i64 {
 
 /// Without autovacuum, nothing tells PostgreSQL that the table has grown. The same holds until autovacuum's next visit.
 async fn a_table_that_has_grown_is_not_read_with_the_plan_for_a_small_one(url: String) {
-    /// Returns how often a search for one row reads the whole table.
-    async fn whole_scans(connection: &mut sql::Connection) -> i64 {
-        const COUNT: &str = "SELECT pg_stat_get_xact_numscans('numbers'::regclass)";
-        connection.script("BEGIN").await.unwrap();
-        let (before,): (i64,) = connection.script(COUNT).await.unwrap().one().unwrap();
-        let found = connection.query(sqlx::query("SELECT n FROM numbers WHERE n = 5")).await.unwrap();
+    let (database, mut connection) = sql::Database::connect(&url, None).await.unwrap();
+    // Returns how often a search for one row reads the whole table. The pool lends the same connection each time.
+    let whole_scans = async || {
+        let count = || sqlx::query("SELECT pg_stat_get_xact_numscans('numbers'::regclass)");
+        let mut session = database.transaction().await.unwrap();
+        let (before,): (i64,) = session.query(count()).await.unwrap().one().unwrap();
+        let found = session.query(sqlx::query("SELECT n FROM numbers WHERE n = 5")).await.unwrap();
         assert_eq!(found.all::<(i64,)>().unwrap(), [(5,)]);
-        let (after,): (i64,) = connection.script(COUNT).await.unwrap().one().unwrap();
-        connection.script("COMMIT").await.unwrap();
+        let (after,): (i64,) = session.query(count()).await.unwrap().one().unwrap();
+        session.end("COMMIT").await.unwrap();
         after - before
-    }
+    };
 
-    let (_database, mut connection) = sql::Database::connect(&url, None).await.unwrap();
     let create = "CREATE TABLE numbers (n BIGINT PRIMARY KEY) WITH (autovacuum_enabled = false); \
                   INSERT INTO numbers SELECT generate_series(1, 10); ANALYZE numbers";
     connection.script(create).await.unwrap();
-    assert_eq!(whole_scans(&mut connection).await, 1, "a small table needs no index");
+    assert_eq!(whole_scans().await, 1, "a small table needs no index");
 
     connection.script("INSERT INTO numbers SELECT generate_series(11, 50000)").await.unwrap();
-    assert_eq!(whole_scans(&mut connection).await, 0);
+    until("a new plan", || async { whole_scans().await == 0 }).await;
 }

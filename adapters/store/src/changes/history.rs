@@ -33,7 +33,8 @@ const EARLIER_MAX: u32 = 200;
 const RESTORE_GAP: i64 = 1_000_000;
 
 const LOCK: &str = "
-    SELECT last, last_late, has_erased, home <> 'changes_packed'::regclass::oid::bigint AS is_restored FROM change_ids FOR UPDATE";
+    SELECT last, last_late, has_erased, indexed_until_ms, home <> 'changes_packed'::regclass::oid::bigint AS is_restored
+    FROM change_ids FOR UPDATE";
 
 const ADVANCE: &str = "UPDATE change_ids SET last = $1, home = 'changes_packed'::regclass::oid::bigint";
 
@@ -114,12 +115,14 @@ pub(crate) async fn lock(write: &mut Write) -> Result<i64, DatabaseError> {
         last: i64,
         last_late: i64,
         has_erased: bool,
+        indexed_until_ms: i64,
         is_restored: bool,
     }
     let row = write.session.run(LOCK, &[]).await?.first()?;
-    let LockRow { last, last_late, has_erased, is_restored } =
+    let LockRow { last, last_late, has_erased, indexed_until_ms, is_restored } =
         row.ok_or_else(|| DatabaseError::Unavailable("the table change_ids has lost its row".into()))?;
     write.has_erased = has_erased;
+    write.indexed_until_ms = indexed_until_ms;
     if !is_restored {
         return Ok(last.max(last_late));
     }

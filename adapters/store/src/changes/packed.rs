@@ -83,7 +83,7 @@ struct Rest<'a> {
 
 pub(super) async fn insert(write: &mut Write, changes: &[Change]) -> Result<(), DatabaseError> {
     let rows = value::rows(&changes.iter().map(pack).collect::<Result<Vec<_>, _>>()?)?;
-    write.session.write_large_rows(INSERT, &[&rows, &write.now_ms]).await
+    write.session.write_large_rows(INSERT, rows, &[&write.now_ms]).await
 }
 
 fn pack(
@@ -119,7 +119,12 @@ fn pack(
     let is = |value: &Option<Value>, money: Option<&Money>| value.as_ref().map(in_text) == money.cloned().map(Some);
     let is_price = |field: &FieldChange| price.is_some() && is(&field.new, price) && is(&field.old, old);
     let price_field = fields.iter().find(|(_, field)| is_price(field)).map(|(name, _)| name.as_str());
-    let others: BTreeMap<_, _> = fields.iter().filter(|(name, _)| Some(name.as_str()) != price_field).collect();
+    let other_fields = match price_field {
+        Some(price_field) => {
+            members(&fields.iter().filter(|(name, _)| *name != price_field).collect::<BTreeMap<_, _>>())?
+        }
+        None => members(fields)?,
+    };
     let [stock, old_stock] = [stock, old_stock].map(|stock| stock.filter(|_| same_stock.is_none()));
     let old_price = old_price.as_ref().filter(|_| old.is_none());
     let rest = Rest {
@@ -151,7 +156,7 @@ fn pack(
         old_amount: old.map(|old| &*old.amount),
         currency: price.map(|price| &*price.currency),
         price_field,
-        other_fields: members(&others)?,
+        other_fields,
         stock: same_stock,
         detail: members(&rest)?.map(|members| format!(",{members}")).unwrap_or_default(),
     })
@@ -159,6 +164,8 @@ fn pack(
 
 /// Returns the JSON of an object without its braces; none if it is empty.
 fn members(object: &impl Serialize) -> Result<Option<String>, DatabaseError> {
-    let json = value::json(object)?;
-    Ok(json.get(1..json.len() - 1).filter(|members| !members.is_empty()).map(str::to_owned))
+    let mut json = value::json(object)?;
+    json.pop();
+    json.remove(0);
+    Ok(Some(json).filter(|members| !members.is_empty()))
 }

@@ -5,9 +5,9 @@ use symphony_adapters::sql::DatabaseError;
 use symphony_model::erasure::{ErasureCounts, Target};
 
 use super::job::{ErasureJob, Steps};
-use crate::dialect::TextIndex;
 use crate::prices::products::matching;
 use crate::query::value;
+use crate::search::segments;
 use crate::store::Store;
 use crate::write::Write;
 
@@ -63,17 +63,6 @@ const ITEMS: [&str; 3] = [
     "DELETE FROM matches WHERE item_id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))",
 ];
 
-const TEXTS: &str =
-    "DELETE FROM item_texts WHERE id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
-
-/// FTS5 only marks the words of a deleted row. A merge of its segments drops them. `$1` limits the pages of one step, and is
-/// negative to begin a merge of all.
-const MERGE_TEXTS: [&str; 2] = [
-    "INSERT INTO items_text_words (items_text_words, rank) VALUES ('merge', $1)",
-    "INSERT INTO items_text_amounts (items_text_amounts, rank) VALUES ('merge', $1)",
-];
-const MERGED_PAGES: i64 = 200;
-
 #[derive(Deserialize)]
 struct ErasedChange {
     /// None for a late record that differs in nothing.
@@ -115,12 +104,7 @@ pub(super) async fn erase(steps: &Steps<'_>) -> Result<(), DatabaseError> {
         // The site may be renamed meanwhile.
         Target::Site(name) => while erase_some_of_site(steps, &steps.store.names_of_source(name).await?).await? {},
     }
-    if matches!(steps.store.dialect.text_index, TextIndex::Fts5) {
-        for statement in MERGE_TEXTS {
-            merge_texts(steps, statement).await?;
-        }
-    }
-    Ok(())
+    segments::purge(steps.store, steps.token).await
 }
 
 /// Returns whether there was anything to erase. Rows move from a former name to the present one, so that comes last.
@@ -147,8 +131,7 @@ async fn erase_items(steps: &Steps<'_>, ids: &[String]) -> Result<(), DatabaseEr
         let is_last = erase_changes(&mut write, CHANGES_OF_ITEMS, &keys).await? < STEP_ROWS
             && erase_messages(&mut write, steps.job, &keys).await? < STEP_ROWS;
         if is_last {
-            let has_texts = matches!(write.session.dialect.text_index, TextIndex::Trigram);
-            for statement in ITEMS.into_iter().chain(has_texts.then_some(TEXTS)) {
+            for statement in ITEMS {
                 write.session.run(statement, &[&keys]).await?;
             }
             write.session.run(matching::REGROUP, &[]).await?;
@@ -183,22 +166,4 @@ async fn erase_messages(write: &mut Write, job: &ErasureJob, keys: &str) -> Resu
     let undated = erased.into_iter().filter(|message| message.scraped_at_ms >= message.stored_at_ms);
     let ids: Vec<_> = undated.map(|message| message.message_id).collect();
     job.bar_messages(write, &ids).await.map(|()| count)
-}
-
-async fn merge_texts(steps: &Steps<'_>, statement: &'static str) -> Result<(), DatabaseError> {
-    const CHANGES: &str = "SELECT total_changes()";
-    let mut pages = -MERGED_PAGES;
-    loop {
-        let (mut write, begun) = steps.begin().await?;
-        let before: i64 = write.session.run(CHANGES, &[]).await?.value()?.unwrap_or_default();
-        write.session.run(statement, &[&pages]).await?;
-        let after: i64 = write.session.run(CHANGES, &[]).await?.value()?.unwrap_or_default();
-        steps.commit(write, begun).await?;
-
-        // The statement itself counts as one change.
-        if after - before < 2 {
-            return Ok(());
-        }
-        pages = MERGED_PAGES;
-    }
 }

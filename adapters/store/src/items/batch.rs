@@ -16,7 +16,7 @@ use crate::items::misread;
 use crate::query::{row, value};
 
 /// The argument of `Store::store_batch`.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct MessageBatch {
     pub(super) messages: Vec<Message>,
     /// The weight of all messages so far.
@@ -24,6 +24,7 @@ pub struct MessageBatch {
 }
 
 /// A valid message.
+#[derive(Clone)]
 pub(super) struct Message {
     /// The id of the message, as it was sent.
     pub(super) id: String,
@@ -43,6 +44,7 @@ pub(super) struct Message {
     content: Content,
 }
 
+#[derive(Clone)]
 enum Content {
     Parsed(Item),
     Json(String),
@@ -95,6 +97,22 @@ impl MessageBatch {
         Ok(())
     }
 
+    /// Adds the messages of another batch after its own.
+    pub fn append(&mut self, other: Self) {
+        self.messages.extend(other.messages);
+        self.weight += other.weight;
+    }
+
+    /// Returns the weight of all messages.
+    pub fn weight(&self) -> Weight {
+        self.weight
+    }
+
+    /// Returns the number of the messages.
+    pub fn len(&self) -> usize {
+        self.messages.len()
+    }
+
     /// Returns whether it has no message.
     pub fn is_empty(&self) -> bool {
         self.messages.is_empty()
@@ -144,12 +162,8 @@ impl Message {
 /// Returns the SHA-256 of an item without the time when it was scraped, because an unchanged page repeats its message.
 fn body_hash(item: &Item) -> Result<String, DatabaseError> {
     let Item { id, site, url, title, fields, scraped_at_ms: _ } = item;
-    let canonical = serde_json::to_value((id, site, url, title, fields)).and_then(|mut value| {
-        value.sort_all_objects();
-        serde_json::to_vec(&value)
-    });
-    let canonical = canonical.map_err(|error| DatabaseError::Invalid(error.to_string()))?;
-    Ok(hex::encode(Sha256::digest(canonical)))
+    // Every map keeps its keys sorted, so equal items have the same JSON.
+    Ok(hex::encode(Sha256::digest(value::json(&(id, site, url, title, fields))?)))
 }
 
 #[cfg(test)]
@@ -183,6 +197,14 @@ mod tests {
         ] {
             assert_ne!(body_hash(&other).unwrap(), hash);
         }
+    }
+
+    /// This fails if some crate turns on serde_json's feature `preserve_order`.
+    #[test]
+    fn the_order_of_members_does_not_change_the_hash() {
+        let [one, other] = [r#"{"a": [{"x": 1, "y": 2}]}"#, r#"{"a": [{"y": 2, "x": 1}]}"#]
+            .map(|fields| body_hash(&Item { fields: serde_json::from_str(fields).unwrap(), ..item() }).unwrap());
+        assert_eq!(one, other);
     }
 
     #[test]

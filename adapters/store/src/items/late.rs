@@ -151,7 +151,7 @@ impl Writer<'_> {
         let first_ms = records.last().map(|record| record.at_ms);
         let times_ms: Vec<i64> = self.write.session.run(TIMES, &[&id, &first_ms]).await?.column()?;
 
-        let state = row::read(self.write, &value::keys([&id].iter())?, Weight::UNLIMITED).await?.rows.pop();
+        let state = row::read(self.write, &value::keys([&id].iter())?, Weight::UNLIMITED).await?.states.rows.pop();
         let state = state.ok_or_else(|| DatabaseError::Unavailable(format!("the item {id:?} has vanished")))?;
         let mut walk = Walk {
             gap: Gap::latest(state),
@@ -213,7 +213,7 @@ impl Writer<'_> {
             }
             (None, ..) | (_, None, None) => {}
         }
-        self.write.session.write_large_rows(SAVE, &[&value::rows(&rows)?]).await
+        self.write.session.write_large_rows(SAVE, value::rows(&rows)?, &[]).await
     }
 }
 

@@ -20,7 +20,7 @@ use symphony_model::{
     update::{Arrival, Update, Verdict},
 };
 
-use crate::definitions::names;
+use crate::definitions::{latest::DefinitionHead, names};
 use crate::erasure::barriers::{self, Probe};
 use crate::items::batch::{Message, MessageBatch};
 use crate::items::inbox::{self, Received};
@@ -29,6 +29,14 @@ use crate::items::update::{self, Step, Steps};
 use crate::prices::products::matching;
 use crate::store::Store;
 use crate::write::Write;
+
+/// The result of [`Store::store_batch_at`].
+pub enum Attempt {
+    /// The batch is stored.
+    Stored(Vec<Receipt>),
+    /// Nothing is stored, because the definitions have changed.
+    Outdated(MessageBatch),
+}
 
 /// A message that may change its item.
 struct Pending {
@@ -99,10 +107,23 @@ impl Store {
         batch: MessageBatch,
         rules: &Rules,
     ) -> Result<Vec<Receipt>, DatabaseError> {
-        let mut write = self.write(token).await?;
-        let receipts = Box::pin(write_messages(&mut write, batch, rules)).await?;
-        write.commit().await?;
-        Ok(receipts)
+        write_and_commit(self.write(token).await?, batch, rules).await
+    }
+
+    /// Works like [`Store::store_batch`] if the definitions still have the `head` at which the `rules` were read. That
+    /// spares the caller a query for the head.
+    pub async fn store_batch_at(
+        &self,
+        token: &Token,
+        head: DefinitionHead,
+        batch: MessageBatch,
+        rules: &Rules,
+    ) -> Result<Attempt, DatabaseError> {
+        let write = self.write(token).await?;
+        if write.definitions != Some(head) {
+            return write.session.connection.end("ROLLBACK").await.map(|()| Attempt::Outdated(batch));
+        }
+        write_and_commit(write, batch, rules).await.map(Attempt::Stored)
     }
 
     /// Returns the site of an item that was stored after `since_ms`, and whose time seems to count seconds. It may read all
@@ -184,6 +205,11 @@ impl BatchResult {
         }
         result
     }
+}
+
+async fn write_and_commit(mut write: Write, batch: MessageBatch, rules: &Rules) -> Result<Vec<Receipt>, DatabaseError> {
+    let receipts = Box::pin(write_messages(&mut write, batch, rules)).await?;
+    write.commit().await.map(|()| receipts)
 }
 
 /// Takes a batch through all five stages, in a transaction that the caller ends.

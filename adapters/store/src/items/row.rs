@@ -27,6 +27,7 @@ use symphony_model::{
 
 use crate::query::session::FirstRows;
 use crate::query::value::{self, Values, batch_row};
+use crate::search::segments;
 use crate::write::Write;
 
 /// Characters of a title that decide its place in a sorted list.
@@ -34,7 +35,8 @@ const SORT_TITLE_LEN: usize = 40;
 
 const SELECT: &str = "
     SELECT id, site, url, title, CAST(fields AS TEXT) AS fields, scraped_at_ms, stored_at_ms, revision, confirmed_at_ms,
-        gone_at_ms, old_price, price_changed_at_ms, price_change, last_known, retired_at_ms, sort_title, gtin, mpn
+        gone_at_ms, old_price, price_changed_at_ms, price_change, last_known, retired_at_ms, sort_title, gtin, mpn,
+        xmax <> '0' AS may_be_locked, EXISTS (SELECT 1 FROM watches WHERE item_id = items.id) AS is_watched
     FROM items WHERE id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
 
 /// The part that [`WRITE_NEW`] and [`WRITE_ALL`] share.
@@ -77,8 +79,7 @@ const WRITE_ALL: &str = concat!(
 
 /// Updates items whose *keys* stay the same: `site`, `sort_title`, `gtin`, `mpn` and `gone_at_ms`.
 ///
-/// The statement leaves these columns out, because SQLite rewrites each index on a column that a statement names. SQLite
-/// also runs an UPDATE in the order of the table, as its text index needs.
+/// The statement leaves these columns out, because SQLite rewrites each index on a column that a statement names.
 const WRITE_VALUES: &str = "
     UPDATE items SET url = later.url, title = later.title, fields = later.fields, scraped_at_ms = later.scraped_at_ms,
         revision = later.revision, search_text = later.search_text, price_currency = later.price_currency,
@@ -94,15 +95,15 @@ const WRITE_VALUES: &str = "
         value ->> 18 AS last_known, CAST(value ->> 19 AS BIGINT) AS retired_at_ms, value ->> 21 AS stock,
         CAST(value ->> 22 AS BIGINT) AS fingerprint
         FROM jsonb_array_elements($1::jsonb)) AS later
-    WHERE items.id = later.id";
+    WHERE items.id = ANY (ARRAY[later.id])";
 
 const WRITE_NOTES: &str = "
-    UPDATE items SET gtin = noted.gtin, search_text = noted.search_text, sort_title = noted.sort_title,
-        price_currency = noted.price_currency, price_micros = noted.price_micros,
-        confirmed_at_ms = noted.confirmed_at_ms, gone_at_ms = noted.gone_at_ms, old_price = noted.old_price,
-        price_changed_at_ms = noted.price_changed_at_ms, price_change = noted.price_change,
-        last_known = noted.last_known, retired_at_ms = noted.retired_at_ms, mpn = noted.mpn, stock = noted.stock,
-        fingerprint = noted.fingerprint, summarized_at_ms = noted.stored_at_ms, derived_at_ms = noted.stored_at_ms
+    UPDATE items SET gtin = later.gtin, search_text = later.search_text, sort_title = later.sort_title,
+        price_currency = later.price_currency, price_micros = later.price_micros,
+        confirmed_at_ms = later.confirmed_at_ms, gone_at_ms = later.gone_at_ms, old_price = later.old_price,
+        price_changed_at_ms = later.price_changed_at_ms, price_change = later.price_change,
+        last_known = later.last_known, retired_at_ms = later.retired_at_ms, mpn = later.mpn, stock = later.stock,
+        fingerprint = later.fingerprint, summarized_at_ms = later.stored_at_ms, derived_at_ms = later.stored_at_ms
     FROM (SELECT value ->> 0 AS id, CAST(value ->> 6 AS BIGINT) AS stored_at_ms, value ->> 8 AS gtin,
         value ->> 9 AS search_text, value ->> 10 AS sort_title, value ->> 11 AS price_currency,
         CAST(value ->> 12 AS BIGINT) AS price_micros, CAST(value ->> 13 AS BIGINT) AS confirmed_at_ms,
@@ -110,8 +111,8 @@ const WRITE_NOTES: &str = "
         CAST(value ->> 16 AS BIGINT) AS price_changed_at_ms, CAST(value ->> 17 AS BIGINT) AS price_change,
         value ->> 18 AS last_known, CAST(value ->> 19 AS BIGINT) AS retired_at_ms, value ->> 20 AS mpn,
         value ->> 21 AS stock, CAST(value ->> 22 AS BIGINT) AS fingerprint
-        FROM jsonb_array_elements($1::jsonb)) AS noted
-    WHERE items.id = noted.id";
+        FROM jsonb_array_elements($1::jsonb)) AS later
+    WHERE items.id = ANY (ARRAY[later.id])";
 
 #[derive(Deserialize)]
 struct StateRow {
@@ -133,6 +134,8 @@ struct StateRow {
     sort_title: Option<String>,
     gtin: Option<String>,
     mpn: Option<String>,
+    may_be_locked: bool,
+    is_watched: bool,
 }
 
 batch_row! {
@@ -163,10 +166,18 @@ batch_row! {
     }
 }
 
+/// Some items as they are stored.
+pub(crate) struct Stored {
+    pub(crate) states: FirstRows<ItemState>,
+    /// Whether any of them has a watch.
+    pub(crate) has_watches: bool,
+}
+
 /// Returns the items with the [`value::keys`] `ids`, as many as fit into the weight `max`.
-pub(crate) async fn read(write: &mut Write, ids: &str, max: Weight) -> Result<FirstRows<ItemState>, DatabaseError> {
-    let values = Values::new(&[&ids])?;
-    Ok(write.session.read_within(SELECT.to_owned(), values, max).await?.map(state))
+pub(crate) async fn read(write: &mut Write, ids: &str, max: Weight) -> Result<Stored, DatabaseError> {
+    let found: FirstRows<StateRow> = write.session.read_within(SELECT, Values::new(&[&ids])?, max).await?;
+    write.may_meet_lock |= found.rows.iter().any(|row| row.may_be_locked);
+    Ok(Stored { has_watches: found.rows.iter().any(|row| row.is_watched), states: found.map(state) })
 }
 
 /// The [`value::rows`] of the items that have changed, by their statements.
@@ -202,13 +213,16 @@ impl Batches {
     /// Writes the rows. An item whose content has changed gets the time of the transaction as its `stored_at_ms`.
     pub(crate) async fn write(self, write: &mut Write) -> Result<(), DatabaseError> {
         let Self { new, whole, values, noted } = self;
+        if new.is_some() || whole.is_some() || values.is_some() {
+            segments::drop_from(write, write.now_ms).await?;
+        }
         for (statement, rows) in [(WRITE_NEW, new), (WRITE_ALL, whole), (WRITE_VALUES, values)] {
             if let Some(rows) = rows {
-                write.session.write_large_rows(statement, &[&rows, &write.now_ms, &write.term]).await?;
+                write.session.write_large_rows(statement, rows, &[&write.now_ms, &write.term]).await?;
             }
         }
         if let Some(rows) = noted {
-            write.session.write_large_rows(WRITE_NOTES, &[&rows]).await?;
+            write.session.write_large_rows(WRITE_NOTES, rows, &[]).await?;
         }
         Ok(())
     }

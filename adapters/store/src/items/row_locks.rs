@@ -23,7 +23,7 @@ const PROCESS: &str = "
 
 /// Fails if another client keeps a row locked that must be written.
 pub(super) async fn check(write: &mut Write, states: &BTreeMap<String, ItemState>) -> Result<(), DatabaseError> {
-    let Some(query) = write.session.dialect.locked_item else { return Ok(()) };
+    let Some(query) = write.session.dialect.locked_item.filter(|_| write.may_meet_lock) else { return Ok(()) };
     let is_rewritten = |state: &&ItemState| state.dirty != Dirty::Nothing && state.stored_keys.is_some();
     let ids: Vec<_> = states.values().filter(is_rewritten).map(|state| &state.item.id).collect();
     if ids.is_empty() {

@@ -5,17 +5,18 @@ use std::collections::VecDeque;
 use futures_util::future::join;
 use serde::Deserialize;
 use symphony_adapters::{sql::DatabaseError, task};
-use symphony_model::{alert::Rules, change::ItemState, item::weight::Weight, records::Token, update::Update};
+use symphony_model::{alert::Rules, item::weight::Weight, records::Token, update::Update};
 use tokio::sync::oneshot;
 
 use crate::alerts::raised;
 use crate::changes::history;
-use crate::items::row;
+use crate::items::row::{self, Stored};
 use crate::items::row_locks;
 use crate::prices::offers;
 use crate::prices::products::matching;
 use crate::prices::watches;
 use crate::query::value;
+use crate::search::segments;
 use crate::store::Store;
 use crate::write::Write;
 
@@ -25,6 +26,9 @@ const BEHIND: &str = "
     SELECT id, summarized_at_ms IS NULL OR summarized_at_ms <> stored_at_ms AS has_old_notes,
         (SELECT MAX(id) FROM changes WHERE item_id = items.id) AS change_id
     FROM items WHERE derived_at_ms IS NULL OR derived_at_ms <> stored_at_ms ORDER BY id LIMIT 500";
+
+/// Fewest items that another thread prepares. Waking it costs as much as preparing some.
+const THREAD_ITEMS_MIN: usize = 16;
 
 #[derive(Deserialize)]
 struct BehindRow {
@@ -52,6 +56,10 @@ impl Store {
             let latest_ids: Vec<_> = outdated.iter().filter_map(|row| row.change_id).collect();
             let latest = history::with_ids(&mut write, &latest_ids, Weight::UNLIMITED).await?.rows;
 
+            // The rows get other texts, and keep their times.
+            if let Some(at_ms) = update.states.values().map(|state| state.stored_at_ms).min() {
+                segments::drop_from(&mut write, at_ms).await?;
+            }
             update.catch_up(outdated.iter().map(|row| row.id.as_str()), &latest);
             save(&mut write, update).await?;
         }
@@ -94,7 +102,8 @@ impl Steps {
 
         let len = self.len.min(self.ids.len());
         let mut ids: Vec<_> = self.ids.drain(..len).collect();
-        let found = row::read(write, &value::keys(ids.iter())?, Weight::STEP_MAX).await?;
+        let stored = row::read(write, &value::keys(ids.iter())?, Weight::STEP_MAX).await?;
+        let found = &stored.states;
         self.len = found.len_next;
         if found.is_cut {
             // The query has stopped at the weight limit, so a missing row does not show that an item is new. Those ids wait
@@ -103,7 +112,7 @@ impl Steps {
             self.ids.extend(ids.extract_if(.., |id| !is_read(id)));
         }
 
-        let update = begin_update(write, &value::keys(ids.iter())?, found.rows, rules, last_id).await?;
+        let update = begin_update(write, stored, rules, last_id).await?;
         Ok(Some(Step { ids, update }))
     }
 }
@@ -111,33 +120,35 @@ impl Steps {
 /// Reads the items with the [`value::keys`] `ids`. No other transaction changes any item until this one ends.
 pub(crate) async fn read<'a>(write: &mut Write, ids: String, rules: &'a Rules) -> Result<Update<'a>, DatabaseError> {
     let last_id = history::lock(write).await?;
-    let states = row::read(write, &ids, Weight::UNLIMITED).await?.rows;
-    begin_update(write, &ids, states, rules, last_id).await
+    let stored = row::read(write, &ids, Weight::UNLIMITED).await?;
+    begin_update(write, stored, rules, last_id).await
 }
 
 /// Reads the watches of the items, and begins their update. `last_id` is the id of the latest change.
 async fn begin_update<'a>(
     write: &mut Write,
-    ids: &str,
-    states: Vec<ItemState>,
+    Stored { states, has_watches }: Stored,
     rules: &'a Rules,
     last_id: i64,
 ) -> Result<Update<'a>, DatabaseError> {
-    // Only an item that is stored can have a watch.
-    let watches =
-        if states.is_empty() { Vec::new() } else { write.session.run(watches::OF_ITEMS, &[&ids]).await?.all()? };
-    Ok(Update::new(states, &watches, rules, last_id, write.now_ms))
+    let mut watches = Vec::new();
+    if has_watches {
+        let ids = value::keys(states.rows.iter().map(|state| &state.item.id))?;
+        watches = write.session.run(watches::OF_ITEMS, &[&ids]).await?.all()?;
+    }
+    Ok(Update::new(states.rows, &watches, rules, last_id, write.now_ms))
 }
 
 /// Writes the items, their changes and their alerts.
 pub(crate) async fn save(write: &mut Write, update: Update<'_>) -> Result<(), DatabaseError> {
-    let Update { states, changes, mut alerts, list, .. } = update;
+    let Update { states, mut changes, mut alerts, list, .. } = update;
 
     row_locks::check(write, &states).await?;
 
     // While the database stores the changes, another thread turns the items into JSON, and frees their memory.
     let (sender, receiver) = oneshot::channel();
-    let preparing = task::blocking(move || {
+    let is_worth_thread = states.len() >= THREAD_ITEMS_MIN;
+    let preparing = task::blocking_if(is_worth_thread, move || {
         let batches = row::Batches::new(&states, &list.export_times);
         // Nobody receives them if the writing has failed.
         drop(sender.send(batches));
@@ -145,6 +156,10 @@ pub(crate) async fn save(write: &mut Write, update: Update<'_>) -> Result<(), Da
 
     let writing = async {
         history::insert(write, &changes).await?;
+        // Only alerts need the changes from here on, and those of a large item take much memory.
+        if alerts.is_empty() {
+            changes.clear();
+        }
 
         let batches = receiver.await.map_err(|_| DatabaseError::Unavailable("the items cannot be prepared".into()))?;
         batches?.write(write).await?;

@@ -3,7 +3,7 @@
 //! A field may be a number, a truth value, text, an enum by its name, or anything that the column holds as JSON. sqlx's
 //! `derive(FromRow)` would need its macros, which build the drivers a second time.
 
-use serde::de::{DeserializeOwned, Deserializer, IntoDeserializer, Visitor, value::MapDeserializer};
+use serde::de::{Deserialize, DeserializeOwned, Deserializer, IntoDeserializer, Visitor, value::MapDeserializer};
 use serde_json::Error;
 use sqlx::{
     Column as _, Row as _, ValueRef as _,
@@ -25,7 +25,7 @@ pub(crate) fn single<T: DeserializeOwned>(row: &AnyRow) -> Result<T, DatabaseErr
 }
 
 /// Reads JSON that was fetched as text.
-pub(crate) fn parse<T: DeserializeOwned>(json: &str) -> Result<T, DatabaseError> {
+pub(crate) fn parse<'a, T: Deserialize<'a>>(json: &'a str) -> Result<T, DatabaseError> {
     serde_json::from_str(json).map_err(|error| DatabaseError::Unavailable(format!("stored JSON: {error}")))
 }
 

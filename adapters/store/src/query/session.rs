@@ -1,10 +1,17 @@
 //! A connection that takes statements in PostgreSQL's SQL.
+//!
+//! A constant statement stays prepared, so PostgreSQL can keep its plan. A composed one is planned for its values each time,
+//! because the best plan of a search or a list depends on them.
 
-use std::collections::HashMap;
+use std::{borrow::Cow, collections::HashMap};
 
 use futures_util::future::BoxFuture;
 use serde::{Deserialize, de::DeserializeOwned};
-use sqlx::{AssertSqlSafe, any::AnyRow};
+use sqlx::{
+    Any, AssertSqlSafe,
+    any::{AnyArguments, AnyRow},
+    query::Query,
+};
 use symphony_adapters::sql::{self, Answer, DatabaseError};
 use symphony_model::item::weight::Weight;
 
@@ -42,35 +49,28 @@ impl Session {
         parameters: Parameters<'_>,
     ) -> BoxFuture<'_, Result<Rows, DatabaseError>> {
         let values = Values::new(parameters);
-        Box::pin(async move { self.run_composed(statement.to_owned(), values?).await })
+        Box::pin(async move { self.run_with(statement, values?).await })
     }
 
-    /// Works like [`Session::run`] for a statement that writes items or changes, whose size only their publisher decides.
-    pub(crate) fn write_large_rows(
-        &mut self,
-        statement: &'static str,
-        parameters: Parameters<'_>,
-    ) -> BoxFuture<'_, Result<(), DatabaseError>> {
-        let statement = self.dialect.for_large_rows(statement);
-        let values = Values::new(parameters);
-        Box::pin(async move { self.run_composed(statement, values?).await.map(drop) })
+    /// Works like [`Session::run`] for values that are collected already.
+    pub(crate) async fn run_with(&mut self, statement: &'static str, values: Values) -> Result<Rows, DatabaseError> {
+        self.connection.query(self.query(statement.into(), values)).await.map(Rows)
     }
 
     /// Runs a statement that is composed of constants. Input from outside belongs in `values`.
     pub(crate) async fn run_composed(&mut self, statement: String, values: Values) -> Result<Rows, DatabaseError> {
-        let query = sqlx::query_with(AssertSqlSafe(self.dialect.translate(statement)), values.0);
-        self.connection.query(query).await.map(Rows)
+        self.connection.query(self.query(statement.into(), values)).await.map(Rows)
     }
 
-    /// Works like [`Session::run_composed`] for a query that reads items or changes, whose size only their publisher
+    /// Runs a constant or composed query that reads items or changes, whose size only their publisher
     /// decides. Rows beyond the weight `max` are neither kept nor parsed.
     pub(crate) async fn read_within<T: DeserializeOwned>(
         &mut self,
-        statement: String,
+        statement: impl Into<Cow<'static, str>>,
         values: Values,
         max: Weight,
     ) -> Result<FirstRows<T>, DatabaseError> {
-        let query = sqlx::query_with(AssertSqlSafe(self.dialect.translate(statement)), values.0);
+        let query = self.query(statement.into(), values);
         let mut count = 0_usize;
         let mut weight = Weight::default();
         let fits = |found: &AnyRow| {
@@ -87,6 +87,12 @@ impl Session {
         let half_of = |max: usize, used: usize| (max / 2).saturating_mul(count).checked_div(used).unwrap_or(usize::MAX);
         let len_next = half_of(max.bytes, weight.bytes).min(half_of(max.values, weight.values)).max(1);
         Ok(FirstRows { is_cut: answer.is_cut, len_next, rows: Rows(answer).all()? })
+    }
+
+    fn query(&self, statement: Cow<'static, str>, values: Values) -> Query<'static, Any, AnyArguments> {
+        let is_constant = matches!(statement, Cow::Borrowed(_));
+        sqlx::query_with(AssertSqlSafe(self.dialect.translate(statement.into_owned())), values.0)
+            .persistent(is_constant)
     }
 }
 

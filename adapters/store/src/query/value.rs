@@ -45,7 +45,8 @@ impl Values {
         Ok(format!("${}", self.0.len()))
     }
 
-    fn add<'v>(&mut self, value: impl Encode<'v, Any> + Type<Any>) -> Result<(), DatabaseError> {
+    /// Adds a value as it is. Text must be [storable](text) already.
+    pub(crate) fn add<'v>(&mut self, value: impl Encode<'v, Any> + Type<Any>) -> Result<(), DatabaseError> {
         Ok(self.0.add(value).map_err(sqlx::Error::Encode)?)
     }
 }

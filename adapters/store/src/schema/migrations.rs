@@ -81,6 +81,7 @@ const FILES: &[Files] = &[
     files!("0042_erasure"),
     files!("0043_silence"),
     files!("0044_records"),
+    files!("0045_search_segments"),
 ];
 
 /// Returns the migrations of SQLite or of PostgreSQL.

@@ -1,22 +1,16 @@
-//! The conditions of a search, and which of them the index covers.
+//! The conditions of a search.
 
 use symphony_adapters::sql::DatabaseError;
-use symphony_model::{
-    item::Item,
-    listing::ItemSelection,
-    text::{AMOUNTS_MARK, fold},
-};
+use symphony_model::{item::Item, listing::ItemSelection, text::fold};
 
-use crate::query::value;
+use crate::dialect::Dialect;
+use crate::query::value::{self, Values};
 
 /// Most words in one search. Each is compared with every text.
 const WORDS_MAX: usize = 16;
 
 /// Longest search text and filter value, in bytes.
 const TERM_LEN_MAX: usize = 512;
-
-/// Letters of the shortest text that the index can find. It consists of trigrams.
-const INDEXED_LEN_MIN: usize = 3;
 
 /// Longest number, in digits, that has the same form in JSON and in both databases.
 const NUMBER_LEN_MAX: usize = 15;
@@ -49,9 +43,21 @@ impl Filter {
         }
     }
 
-    /// Returns the texts that a matching item must contain and that the index can find.
-    pub(crate) fn indexed_texts(&self) -> impl Iterator<Item = String> {
-        self.words.iter().cloned().chain(self.value_in_text()).filter(|text| is_indexed(text))
+    /// Returns the conditions in SQL that decide whether an item has the words and the field.
+    pub(crate) fn conditions(&self, values: &mut Values, dialect: &Dialect) -> Result<Vec<String>, DatabaseError> {
+        // The value is among the texts only to spare most items the slower look at their fields.
+        let mut conditions = Vec::new();
+        for text in self.words.iter().chain(&self.value_in_text()) {
+            conditions.push(format!(r"search_text LIKE {} ESCAPE '\'", values.bind(&like_pattern(text))?));
+        }
+
+        let Some(field) = &self.field else { return Ok(conditions) };
+        let field = values.bind(field)?;
+        conditions.push(match &self.value {
+            Some(value) => dialect.field_is.replace("$FIELD", &field).replace("$VALUE", &values.bind(value)?),
+            None => dialect.has_field.replace("$FIELD", &field),
+        });
+        Ok(conditions)
     }
 
     /// Returns the value as the text of a matching item has it; none if it has another form there.
@@ -59,23 +65,15 @@ impl Filter {
         let is_searched = !matches!(self.field.as_deref(), Some(Item::SOURCES | Item::DOUBTS));
         self.value.as_deref().filter(|value| is_searched && has_same_form(value)).map(str::to_lowercase)
     }
-
-    /// Returns whether the index covers any condition.
-    pub(crate) fn is_indexed(&self) -> bool {
-        self.field.is_some() || self.indexed_texts().next().is_some()
-    }
-}
-
-/// Returns whether the index can find a text.
-pub(crate) fn is_indexed(text: &str) -> bool {
-    text.chars().count() >= INDEXED_LEN_MIN
 }
 
 /// Returns whether a field's value has the same form in the item's text.
 fn has_same_form(value: &str) -> bool {
     let is_number = value.parse::<f64>().is_ok();
-    let is_plain = value.len() <= NUMBER_LEN_MAX && !value.contains(['e', 'E']);
-    !value.starts_with(['[', '{']) && !value.contains(AMOUNTS_MARK) && (!is_number || is_plain)
+    // JSON writes a number below 0.00001 with an exponent, and PostgreSQL without.
+    let is_plain = value.len() <= NUMBER_LEN_MAX && !value.contains(['e', 'E']) && !value.contains("0.0000");
+    // The texts that releases up to 0.2.7 have stored may have a space in place of a vertical tab.
+    !value.starts_with(['[', '{']) && !value.contains('\x0b') && (!is_number || is_plain)
 }
 
 fn term(what: &str, term: Option<&str>) -> Result<Option<String>, DatabaseError> {
@@ -114,22 +112,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_texts_that_the_index_can_find_are_searched_in_it() {
-        let indexed = |search: &str, field: &str, value: &str| -> Vec<String> {
-            let some = |text: &str| Some(text.to_owned());
-            let query = ItemSelection {
-                search: some(search),
-                field: some(field),
-                value: some(value),
-                ..ItemSelection::default()
-            };
-            Filter::new(&query).unwrap().indexed_texts().collect()
+    fn a_value_is_sought_in_the_text_only_if_it_has_the_same_form_there() {
+        let in_text = |value: &str| {
+            Filter { field: Some("x".into()), value: Some(value.into()), ..Filter::default() }.value_in_text()
         };
-        assert_eq!(indexed("Ab äÖü abcd", "", ""), ["aou", "abcd"]);
-        assert_eq!(indexed("", "price", "12.30"), ["12.30"]);
-        assert_eq!(indexed("", "name", "Lamp"), ["lamp"]);
-        for other_form in ["[1, 2]", "{\"a\": 1}", "1e21", "1000000000000000000000"] {
-            assert_eq!(indexed("", "x", other_form), [""; 0], "{other_form}");
+        assert_eq!(in_text("12.30").unwrap(), "12.30");
+        assert_eq!(in_text("Lamp").unwrap(), "lamp");
+        for other_form in ["[1, 2]", "{\"a\": 1}", "1e21", "1000000000000000000000", "-0.0000001"] {
+            assert_eq!(in_text(other_form), None, "{other_form}");
         }
     }
 }

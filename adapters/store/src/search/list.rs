@@ -1,15 +1,17 @@
 //! A page of a list of items.
 //!
-//! If the text index finds few matches, all of them are read. Otherwise the list is read in order, along an index. A
+//! If a [`Lookup`] finds few matches, all of them are read. Otherwise the list is read in order, along an index. A
 //! search then reads only a window of the next items. That usually fills a page. If not, the page is short, and the
 //! next one continues after the window.
 //!
 //! The indexes of the orders begin with the site, and present and gone items have one each. So a list is merged from
 //! ranges of these indexes: one or two for each of its sites.
 //!
-//! For example, a search over four sites has 30,000 matches, which is too many for the text index. Each range then has a
+//! For example, a search over four sites has 30,000 matches, which is too many for a lookup. Each range then has a
 //! window of its next 2,500 items. The page ends at the latest where the first of these windows ends, because that range
 //! may have unread matches after it.
+
+use std::collections::BTreeSet;
 
 use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
@@ -18,9 +20,9 @@ use symphony_model::{
 };
 
 use crate::query::session::{FirstRows, Session};
-use crate::query::value::Values;
+use crate::query::value::{self, Values};
 use crate::search::filter::Filter;
-use crate::search::index::{self, Estimate, Term, matching};
+use crate::search::lookup::{HAS_ID, Lookup};
 use crate::search::order::{Order, Position};
 use crate::search::row::{self, ListedRow};
 use crate::sites::listed;
@@ -31,10 +33,6 @@ const WINDOW_LEN: usize = 10_000;
 
 /// Fewest items of each site in a window.
 const SITE_WINDOW_LEN_MIN: usize = 1_000;
-
-/// Most matches for which the text index is used. They are spread over the table, while the items of a window are next
-/// to each other.
-const MATCHES_MAX: i64 = 2_000;
 
 /// Most sites whose ranges are merged. With more, the items are read by their time, or sorted.
 const SITES_MERGED_MAX: usize = 200;
@@ -63,6 +61,14 @@ pub(crate) struct Found {
     pub(crate) len_next: usize,
 }
 
+/// The part of a list that a caller asks for.
+#[derive(Clone, Copy)]
+struct Request<'a> {
+    after: Option<&'a Position>,
+    limit: usize,
+    max: Weight,
+}
+
 /// The ranges of indexes that hold a list: one for each combination of a site and a state.
 struct Ranges {
     /// None if the index does not begin with the site.
@@ -84,69 +90,113 @@ impl<'a> ItemList<'a> {
         limit: usize,
         max: Weight,
     ) -> Result<Found, DatabaseError> {
-        let mut session = self.store.session().await?;
-        let Estimate { matches, common } = Estimate::new(&mut session, &self.filter, MATCHES_MAX + 1).await?;
-        let mut values = Values::default();
-        let mut windows = None;
-        let candidates = if matches <= MATCHES_MAX {
-            self.by_text_index(&mut values, after, &common)?
-        } else {
-            let ranges = self.ranges(&mut session).await?;
-            if ranges.sites.as_ref().is_some_and(Vec::is_empty) {
-                return Ok(Found { rows: Vec::new(), next: None, len_next: limit });
-            }
-            let mut conditions = matching(&mut values, self.store.dialect, &self.filter)?;
-            if self.order == Order::ID {
-                conditions.extend(self.scope(&mut values)?);
-            }
-            let by = self.order.by();
-            let window_len = ranges.window_len();
-            let merged = self.merged(&mut values, &ranges, after, |range| match conditions.as_slice() {
-                [] => format!("{range} LIMIT {limit} + 1"),
-                conditions => format!(
-                    "FROM (SELECT * {range} LIMIT {window_len}) AS items {} {by} LIMIT {limit} + 1",
-                    all_of(conditions)
-                ),
-            })?;
-            windows = (!conditions.is_empty()).then_some(ranges);
-            merged
+        let request = Request { after, limit, max };
+        let Some(lookup) = Lookup::new(&self.filter) else {
+            return self.in_order(&mut self.store.session().await?, request).await;
         };
-        let select = row::select(self.sort);
-        let by = self.order.by();
-        let first = format!("SELECT id FROM ({candidates}) AS candidates {by} LIMIT {limit} + 1");
-        let FirstRows::<ListedRow> { rows, is_cut, len_next } =
-            session.read_within(format!("{select} WHERE id IN ({first}) {by}"), values, max).await?;
-        let has_more = is_cut || rows.len() > limit;
-        let mut rows: Vec<_> = rows.into_iter().take(limit).map(row::read).collect::<Result<_, _>>()?;
-        let mut next = rows.last().filter(|_| has_more).map(|(_, position)| position.clone());
-        // Cut the page where the first window ends. A full page from a single range needs no cut, because it lies within
-        // its window.
-        if let Some(ranges) = windows.filter(|ranges| !has_more || ranges.len() > 1)
-            && let Some(end) = self.end_of_window(&mut session, &ranges, after).await?
-            && next.as_ref().is_none_or(|last| self.order.compare(&end, last).is_lt())
-        {
-            // After this end, matches of its range may be missing.
-            rows.retain(|(_, position)| self.order.compare(position, &end).is_le());
-            next = Some(end);
-        }
-        Ok(Found { rows, next, len_next })
+
+        let mut session = self.store.snapshot().await?;
+        let found = Box::pin(self.search(&mut session, lookup, request)).await?;
+        session.connection.end("COMMIT").await.map(|()| found)
     }
 
-    /// Returns the query for the keys of all matches.
-    fn by_text_index(
+    async fn search(
         &self,
-        values: &mut Values,
-        after: Option<&Position>,
-        common: &[Term],
-    ) -> Result<String, DatabaseError> {
-        let dialect = self.store.dialect;
-        let mut others = self.scope(values)?;
-        others.extend(after.map(|after| self.order.is_after(values, after)).transpose()?);
-        // IS TRUE hides these conditions from the indexes of the orders, so that the planner uses the text index.
+        session: &mut Session,
+        mut lookup: Lookup<'_>,
+        request: Request<'_>,
+    ) -> Result<Found, DatabaseError> {
+        // With many candidates, a window usually fills the page. If it does not, few of them may be matches.
+        let mut short_page = None;
+        if lookup.begin(session).await? {
+            let found = self.in_order(session, request).await?;
+            if found.rows.len() == request.limit || found.next.is_none() {
+                return Ok(found);
+            }
+            short_page = Some(found);
+        }
+
+        match (lookup.finish(session).await?, short_page) {
+            (Some(matches), _) => self.among(session, &matches, request).await,
+            (None, Some(found)) => Ok(found),
+            (None, None) => self.in_order(session, request).await,
+        }
+    }
+
+    /// Returns a page of the items with these ids, which have the words and the field of the filter.
+    async fn among(
+        &self,
+        session: &mut Session,
+        ids: &BTreeSet<String>,
+        request: Request<'_>,
+    ) -> Result<Found, DatabaseError> {
+        let mut values = Values::new(&[&value::keys(ids.iter())?])?;
+        let mut others = self.scope(&mut values)?;
+        others.extend(request.after.map(|after| self.order.is_after(&mut values, after)).transpose()?);
+        // IS TRUE hides these conditions from the indexes of the orders, so that the planner uses the ids.
         let mut conditions: Vec<_> = others.iter().map(|condition| format!("({condition}) IS TRUE")).collect();
-        conditions.extend(matching(values, dialect, &self.filter)?);
-        conditions.push(index::condition(&dialect.text_index, values, &self.filter, common)?);
-        Ok(format!("SELECT {} FROM items {}", self.order.columns(), all_of(&conditions)))
+        conditions.push(HAS_ID.to_owned());
+
+        let keys = format!("SELECT {} FROM items {}", self.order.columns(), all_of(&conditions));
+        self.read_first(session, &keys, values, request).await
+    }
+
+    /// Returns a page along the indexes of the order. A search reads only one window of each range.
+    async fn in_order(&self, session: &mut Session, request: Request<'_>) -> Result<Found, DatabaseError> {
+        let Request { after, limit, .. } = request;
+        let ranges = self.ranges(session).await?;
+        if ranges.sites.as_ref().is_some_and(Vec::is_empty) {
+            return Ok(Found { rows: Vec::new(), next: None, len_next: limit });
+        }
+
+        let mut values = Values::default();
+        let mut conditions = self.filter.conditions(&mut values, self.store.dialect)?;
+        if self.order == Order::ID {
+            conditions.extend(self.scope(&mut values)?);
+        }
+        let by = self.order.by();
+        let window_len = ranges.window_len();
+        let keys = self.merged(&mut values, &ranges, after, |range| match conditions.as_slice() {
+            [] => format!("{range} LIMIT {limit} + 1"),
+            conditions => format!(
+                "FROM (SELECT * {range} LIMIT {window_len}) AS items {} {by} LIMIT {limit} + 1",
+                all_of(conditions)
+            ),
+        })?;
+        let mut found = self.read_first(session, &keys, values, request).await?;
+
+        // Cut the page where the first window ends. A full page from a single range needs no cut, because it lies within
+        // its window.
+        if !conditions.is_empty()
+            && (found.next.is_none() || ranges.len() > 1)
+            && let Some(end) = self.end_of_window(session, &ranges, after).await?
+            && found.next.as_ref().is_none_or(|last| self.order.compare(&end, last).is_lt())
+        {
+            // After this end, matches of its range may be missing.
+            found.rows.retain(|(_, position)| self.order.compare(position, &end).is_le());
+            found.next = Some(end);
+        }
+        Ok(found)
+    }
+
+    /// Reads the first items of those whose columns of the order the query `keys` returns.
+    async fn read_first(
+        &self,
+        session: &mut Session,
+        keys: &str,
+        values: Values,
+        Request { limit, max, .. }: Request<'_>,
+    ) -> Result<Found, DatabaseError> {
+        let select = row::select(self.sort);
+        let by = self.order.by();
+        let first = format!("SELECT id FROM ({keys}) AS candidates {by} LIMIT {limit} + 1");
+        let FirstRows::<ListedRow> { rows, is_cut, len_next } =
+            session.read_within(format!("{select} WHERE id IN ({first}) {by}"), values, max).await?;
+
+        let has_more = is_cut || rows.len() > limit;
+        let rows: Vec<_> = rows.into_iter().take(limit).map(row::read).collect::<Result<_, _>>()?;
+        let next = rows.last().filter(|_| has_more).map(|(_, position)| position.clone());
+        Ok(Found { rows, next, len_next })
     }
 
     /// Returns the conditions that the ranges of [`ItemList::sort`] stand for.

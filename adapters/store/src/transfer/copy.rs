@@ -29,8 +29,8 @@ const BATCH_LEN: usize = 100;
 /// These tell of the database itself, and not of its data.
 const OWN_TABLES: [&str; 4] = [BASE_TABLE, ADDITIONS_TABLE, "_sqlx_pulse", "fence"];
 
-/// A table of PostgreSQL that triggers fill.
-const DERIVED_TABLE: &str = "item_texts";
+/// The search index, which the leader builds again. The first table is that of releases up to 0.2.7, which triggers fill.
+const DERIVED_TABLES: [&str; 3] = ["item_texts", "search_segments", "search_parts"];
 
 /// PostgreSQL waits while the other database works. A policy that would hide rows from this account becomes an error.
 const SETUP_POSTGRES: &str = "SET idle_in_transaction_session_timeout = '10min'; SET row_security = off";
@@ -121,7 +121,7 @@ async fn copy_rows(mut from: End, mut to: End) -> Result<u64, DatabaseError> {
     to.run(RAISE, Values::new(&[&term, &holder])?).await?;
     to.run(to.dialect.take_token, Values::new(&[&term, &holder])?).await?;
     let mut rows = 0;
-    for table in migrations::tables().filter(|table| !OWN_TABLES.contains(table) && *table != DERIVED_TABLE) {
+    for table in migrations::tables().filter(|table| !OWN_TABLES.contains(table) && !DERIVED_TABLES.contains(table)) {
         // The schema of an earlier release lacks some tables, and a renamed table has left a view.
         if !to.run(to.dialect.has_table, Values::new(&[&table])?).await?.is_empty() {
             rows += Box::pin(copy_table(&mut from, &mut to, table)).await?;

@@ -7,5 +7,6 @@ pub(crate) mod migration;
 pub(crate) mod muted_limits;
 pub(crate) mod outbox;
 pub(crate) mod retention;
+pub(crate) mod search_index;
 pub(crate) mod silence;
 pub(crate) mod task;

@@ -20,7 +20,7 @@ use super::WebState;
 use crate::{
     api,
     background::{config_sync, database_health, general_settings, row_counts},
-    leader::{clock, definitions, erasure, migration, muted_limits, outbox, retention},
+    leader::{clock, definitions, erasure, migration, muted_limits, outbox, retention, search_index},
     prices::leader::{price_lists, watchlist},
     ui::{self, Frames},
 };
@@ -40,6 +40,7 @@ pub async fn serve(
         task::spawn(retention::run(web.clone())),
         task::spawn(erasure::run(web.clone())),
         task::spawn(migration::run(web.clone())),
+        task::spawn(search_index::run(web.clone())),
         task::spawn(config_sync::run(web.clone())),
         task::spawn(definitions::run(web.clone())),
         task::spawn(price_lists::run(web.clone())),

@@ -93,7 +93,8 @@ pub(crate) async fn offers(
     coming: &[&Item],
     states: &BTreeMap<String, ItemState>,
 ) -> Result<Offers, DatabaseError> {
-    let Some(first) = coming.first() else { return Ok(Offers::default()) };
+    // Only an item with a price can pass another offer.
+    let Some(first) = coming.iter().find(|item| item.price().is_some()) else { return Ok(Offers::default()) };
     let joined = joined(session, coming.iter().map(|item| &item.id)).await?;
     let candidate = |item: &Item| {
         let numbers = Numbers::from_item(item, joined.get(&item.id).cloned());
