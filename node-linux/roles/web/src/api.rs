@@ -11,7 +11,7 @@ pub(crate) mod failure;
 pub(crate) mod fault_mails;
 pub(crate) mod files;
 mod item_removal;
-mod items;
+pub(crate) mod items;
 pub(crate) mod previews;
 pub(crate) mod replicas;
 mod runs;

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use symphony_config::Config;
 use symphony_model::{definition::Source, records::Token};
-use symphony_store::{DatabaseError, Store};
+use symphony_store::{DatabaseError, DefinitionHead, Store};
 use tokio::sync::Mutex;
 
 pub(super) use self::defined::{Defined, DefinedSite, Feeds};
@@ -44,13 +44,24 @@ impl Definitions {
         Box::pin(self.declared(self.0.leadership.current().promoted)).await
     }
 
+    /// Returns the copy of this node with the head that it has, without asking the database. Returns none if the copy is
+    /// incomplete, or lacks the node's own file.
+    pub(crate) async fn last_read(&self) -> Option<(DefinitionHead, Arc<Defined>)> {
+        let replica = self.0.replica.lock().await;
+        Some((replica.head()?, replica.defined())).filter(|(_, defined)| self.is_declared_in(defined))
+    }
+
     /// Returns the definitions. With a fence token, it first declares the file of this node, unless the database has it.
     pub(crate) async fn declared(&self, token: Option<Token>) -> Result<Arc<Defined>, DatabaseError> {
-        let Shared { database, source, digest, .. } = &*self.0;
+        let Shared { database, source, .. } = &*self.0;
         let defined = self.read().await?;
-        let Some(token) = token.filter(|_| defined.nodes.get(&source.id) != Some(digest)) else { return Ok(defined) };
+        let Some(token) = token.filter(|_| !self.is_declared_in(&defined)) else { return Ok(defined) };
         database.declare(&token, source, &[]).await?;
         self.read().await
+    }
+
+    fn is_declared_in(&self, defined: &Defined) -> bool {
+        defined.nodes.get(&self.0.source.id) == Some(&self.0.digest)
     }
 
     async fn read(&self) -> Result<Arc<Defined>, DatabaseError> {

@@ -23,6 +23,7 @@ use tokio::sync::watch;
 use super::{definitions::Definitions, leadership::LeadershipHandle};
 use crate::{
     alerting::Alerting,
+    api::items::SharedWrites,
     definitions::Defined,
     leader::erasure::ErasureSignals,
     prices::watchlist::view_cache::ViewCache,
@@ -74,6 +75,7 @@ pub struct WebState {
     /// Receives the result of each check whether this node could write as the leader, apart from the space on the disk.
     pub(crate) reaches_database: watch::Sender<bool>,
     pub(crate) writes: Writes,
+    pub(crate) shared_writes: Arc<SharedWrites>,
     pub(crate) met_needs: MetNeeds,
     pub(crate) erasures: ErasureSignals,
     pub(crate) lists_read: ListsRead,
@@ -112,6 +114,7 @@ impl WebState {
             alerting,
             definitions,
             scheduler,
+            shared_writes: Arc::default(),
             has_scraped_items: Arc::default(),
             clock_steps: Arc::default(),
             general,

@@ -3,12 +3,13 @@
 //! A manager names the term, and gets its batch stored whole or not at all. Any other client may leave the term out. The
 //! good entries of such a client are stored, and the error names the others.
 //!
-//! `entries` and `entry` parse the body, within the memory that `admission` grants. [`moved_products`] concerns only products that a
-//! scraper has found.
+//! `entries` and `entry` parse the body, within the memory that `admission` grants. `sharing` joins small requests.
+//! [`moved_products`] concerns only products that a scraper has found.
 
 mod admission;
 mod entries;
 mod entry;
+mod sharing;
 
 use std::{io, sync::atomic::Ordering};
 
@@ -19,6 +20,7 @@ use axum::{
     http::StatusCode,
     response::{IntoResponse as _, Response},
 };
+use futures_util::FutureExt as _;
 use symphony_adapters::{
     http::{BodyLimit, Problem},
     task,
@@ -35,8 +37,9 @@ use symphony_service::{
     Routes,
     openapi::{HttpMethod, Operation},
 };
-use symphony_store::MessageBatch;
+use symphony_store::{Attempt, DatabaseError, MessageBatch};
 
+pub(crate) use self::sharing::SharedWrites;
 use self::{
     entries::{Entries, PostedBatch},
     entry::{EntryError, ItemsRequest},
@@ -49,6 +52,9 @@ use crate::{WebState, prices::api::moved_products};
 
 /// Largest body of `POST /v1/items`, in bytes: a full batch of items of 32 KiB each.
 pub(crate) const BODY_SIZE_MAX: usize = 16 * 1024 * 1024;
+
+/// Most bytes that are parsed without waking another thread, which costs as much.
+const SHORT_BODY_SIZE_MAX: usize = 4 * 1024;
 
 pub(crate) fn routes() -> Routes<WebState> {
     let operation = Operation::change::<Receipts>(HttpMethod::Post, "/v1/items", "Store a record, or a batch")
@@ -76,7 +82,7 @@ async fn read_and_store(
     batch: PostedBatch,
     is_atomic: bool,
 ) -> Result<Vec<Receipt>, Problem> {
-    let parsed = task::blocking(|| batch.read()).await;
+    let parsed = task::blocking_if(batch.size() > SHORT_BODY_SIZE_MAX, || batch.read()).await;
     let failed = |error: io::Error| Problem::new(StatusCode::INTERNAL_SERVER_ERROR).with_detail(error.to_string());
     // The shares of the memory stay taken until this function returns.
     let Entries { good, errors, shares: _shares } = parsed.map_err(failed)?;
@@ -92,8 +98,8 @@ async fn read_and_store(
     refuse_unless_all_stored(results, errors)
 }
 
-/// Stores a batch in one transaction.
-async fn store(web: &WebState, fence: &Token, mut batch: MessageBatch) -> Result<Vec<Receipt>, Problem> {
+/// Stores a batch, perhaps together with others.
+async fn store(web: &WebState, fence: &Token, batch: MessageBatch) -> Result<Vec<Receipt>, Problem> {
     if batch.is_empty() {
         return Ok(Vec::new());
     }
@@ -101,11 +107,12 @@ async fn store(web: &WebState, fence: &Token, mut batch: MessageBatch) -> Result
     // the items that arrive here, whether a scraper or another publisher has sent them.
     web.has_scraped_items.store(true, Ordering::Relaxed);
 
-    let write = async {
-        let defined = web.definitions.current().await?;
-        moved_products::restore_ids(&web.database, &defined, &mut batch).await?;
-        web.database.store_batch(fence, batch, &defined.rules).await
+    let write = {
+        let web = web.clone();
+        let fence = fence.clone();
+        move |batch| write_batch(web.clone(), fence.clone(), batch).boxed()
     };
+    let write = web.shared_writes.store(fence, batch, write);
     let results = web.writes.observe(WriteKind::Items, fence, Box::pin(write)).await;
     let results = results.map_err(|error| failure::upload_failed(web, fence, &error))?;
 
@@ -113,6 +120,21 @@ async fn store(web: &WebState, fence: &Token, mut batch: MessageBatch) -> Result
         metrics::counter!("symphony_items_received_total", "outcome" => label(result.outcome)).increment(1);
     }
     Ok(results)
+}
+
+/// Stores a batch in one transaction, with the rules that were committed before.
+async fn write_batch(web: WebState, fence: Token, mut batch: MessageBatch) -> Result<Vec<Receipt>, DatabaseError> {
+    if let Some((head, defined)) = web.definitions.last_read().await {
+        moved_products::restore_ids(&web.database, &defined, &mut batch).await?;
+        match web.database.store_batch_at(&fence, head, batch, &defined.rules).await? {
+            Attempt::Stored(receipts) => return Ok(receipts),
+            Attempt::Outdated(returned) => batch = returned,
+        }
+    }
+
+    let defined = web.definitions.current().await?;
+    moved_products::restore_ids(&web.database, &defined, &mut batch).await?;
+    web.database.store_batch(&fence, batch, &defined.rules).await
 }
 
 /// Returns the receipts if every entry is stored. Otherwise returns a refusal that has the receipts, and an error for each

@@ -33,6 +33,10 @@ impl Replica {
         self.head == Some(head)
     }
 
+    pub(crate) fn head(&self) -> Option<DefinitionHead> {
+        self.head
+    }
+
     pub(crate) fn defined(&self) -> Arc<Defined> {
         Arc::clone(&self.defined)
     }

@@ -89,6 +89,11 @@ impl<S: Send + Sync> FromRequest<S> for PostedBatch {
 }
 
 impl PostedBatch {
+    /// Returns the bytes of all entries.
+    pub(super) fn size(&self) -> usize {
+        self.entries.iter().map(|(_, weight)| weight.bytes).sum()
+    }
+
     /// Sets the entries apart that cannot be read or stored. It blocks for a large batch.
     pub(super) fn read(self) -> Entries {
         let mut good = MessageBatch::default();
