@@ -13,8 +13,8 @@ from waiting import free_port, wait_for
 
 
 @contextmanager
-def postgres_url() -> Iterator[str]:
-    """Runs a server with the default settings, and returns the URL of its empty database."""
+def postgres_url(*settings: str) -> Iterator[str]:
+    """Runs a server with settings such as `fsync=off`, and returns the URL of its empty database."""
     path = os.pathsep.join([os.environ["PATH"], *glob.glob("/usr/lib/postgresql/*/bin")])
     initdb, server = (shutil.which(name, path=path) for name in ("initdb", "postgres"))
     assert initdb and server, "PostgreSQL is not installed"
@@ -27,6 +27,7 @@ def postgres_url() -> Iterator[str]:
         quiet = {"user": user, "cwd": folder, "stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
         subprocess.run([initdb, "-D", "data", "-U", "symphony", "-E", "UTF8", "-N", "--locale=C"], check=True, **quiet)
         arguments = [server, "-D", "data", "-h", "127.0.0.1", "-p", str(port), "-k", folder]
+        arguments += [f"--{setting}" for setting in settings]
         with subprocess.Popen(arguments, **quiet) as process:
             try:
                 url = f"postgres://symphony@127.0.0.1:{port}/postgres"

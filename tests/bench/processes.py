@@ -32,6 +32,20 @@ def processor_seconds(process: int) -> float:
     return time.clock_gettime(~process << 3 | 2)
 
 
+def ended_children_seconds(process: int) -> float:
+    """Returns the processor time of the children that a process has waited for, with a resolution of 10 ms."""
+    columns = Path(f"/proc/{process}/stat").read_text().rpartition(")")[2].split()
+    return (int(columns[13]) + int(columns[14])) / os.sysconf("SC_CLK_TCK")
+
+
+def command_seconds(folder: Path, *command: str | Path) -> float:
+    """Runs a command in `folder`, which must succeed. Returns its processor time."""
+    with subprocess.Popen(command, cwd=folder, stdout=subprocess.DEVNULL) as process:
+        _, status, usage = os.wait4(process.pid, 0)
+    assert status == 0, f"{command} has failed"
+    return usage.ru_utime + usage.ru_stime
+
+
 def counter(process: int, name: str) -> int:
     """Returns a number of /proc/PID/io or /proc/PID/status, such as `write_bytes` or `VmRSS`."""
     text = "".join(Path(f"/proc/{process}/{file}").read_text() for file in ("io", "status"))

@@ -152,12 +152,12 @@ def pipeline(setup: Setup) -> str:
     ])
 
 
-def lists(setup: Setup) -> str:
-    return setup.run("tests/bench/beside_merge.py", setup.program, quick="--rows=2000")
+def costs(setup: Setup) -> str:
+    return setup.run("tests/bench/python", "tests/bench/beside_plain.py", setup.program, quick="--records=500")
 
 
 def history(setup: Setup) -> str:
-    return setup.run("tests/bench/history.py", setup.program, quick="--changes=4000")
+    return setup.run("tests/bench/python", "tests/bench/history.py", setup.program, quick="--changes=4000")
 
 
 def idle(setup: Setup) -> str:
@@ -238,7 +238,7 @@ def footprint(setup: Setup) -> str:
 SECTIONS: dict[str, Callable[[Setup], str]] = {
     section.__name__: section
     for section in [
-        machine, failover, etcd, keepalived, pipeline, lists, history, idle, checks, pages, scraping, sites, watchlist,
+        machine, failover, etcd, keepalived, pipeline, costs, history, idle, checks, pages, scraping, sites, watchlist,
         core, footprint,
     ]
 }
