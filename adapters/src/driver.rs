@@ -22,7 +22,13 @@ mod value;
 mod work;
 mod work_deadline;
 
-use std::{io, net::SocketAddr, path::PathBuf, sync::Arc, thread};
+use std::{
+    io,
+    net::{self, SocketAddr},
+    path::PathBuf,
+    sync::Arc,
+    thread,
+};
 
 use symphony_raft::{
     Alarm, ChangeError, Command, CommandError, Config, ConfigError, DocumentVersion, KeyRing, Member, MemberChange,
@@ -30,6 +36,7 @@ use symphony_raft::{
 };
 use thiserror::Error;
 use tokio::{
+    io::{Interest, unix::AsyncFd},
     net::UdpSocket,
     sync::{Mutex, mpsc, oneshot, watch},
 };
@@ -341,7 +348,7 @@ impl Driver {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(DriverError::Start)?;
         let (socket, timer) = {
             let _context = runtime.enter();
-            (UdpSocket::from_std(socket).map_err(DriverError::Start)?, Timer::new().map_err(DriverError::Start)?)
+            (register(socket).map_err(DriverError::Start)?, Timer::new().map_err(DriverError::Start)?)
         };
         let event_loop = EventLoop::new(supervised, (clock, timer), store, socket, addresses, links);
         let thread = thread::Builder::new()
@@ -408,4 +415,13 @@ impl Driver {
         let joined = task::blocking(move || self.thread.join()).await;
         joined.map_err(|_| DriverError::Ended)?.map_err(|_| DriverError::Ended)
     }
+}
+
+/// Registers a socket with the current runtime, for reading only.
+///
+/// Tokio's own socket also reports that it is writable again, after each datagram that it has sent. For a follower, that
+/// would be one of five system calls for a heartbeat.
+#[expect(deprecated, reason = "`AsyncFd::register` is unsafe, and `with_interest` is sound for an owned descriptor")]
+fn register(socket: net::UdpSocket) -> io::Result<AsyncFd<net::UdpSocket>> {
+    AsyncFd::with_interest(socket, Interest::READABLE)
 }

@@ -1,6 +1,7 @@
 //! The loop of the election's thread: it waits for datagrams, timers, finished writes and requests.
 
 use std::{
+    net::UdpSocket,
     sync::Arc,
     time::{Duration, SystemTime},
 };
@@ -10,7 +11,7 @@ use symphony_raft::{
     Role, Stats, SupervisedNode, Term, WorkFailure,
 };
 use tokio::{
-    net::UdpSocket,
+    io::{Interest, unix::AsyncFd},
     sync::{mpsc, watch},
 };
 
@@ -51,7 +52,7 @@ pub(super) struct EventLoop {
     supervised: Supervised,
     clock: Clock,
     timer: Timer,
-    socket: UdpSocket,
+    socket: AsyncFd<UdpSocket>,
     routes: Routes,
     links: Links,
     disk: Disk,
@@ -83,14 +84,14 @@ impl EventLoop {
         mut supervised: Supervised,
         (clock, timer): (Clock, Timer),
         store: Store,
-        socket: UdpSocket,
+        socket: AsyncFd<UdpSocket>,
         addresses: Addresses,
         links: Links,
     ) -> Self {
         let node = supervised.node_mut();
         let mut tally = Tally::new(node.id());
         let reported = node.stats().latest;
-        let is_dual = socket.local_addr().is_ok_and(dual_stack::is_dual);
+        let is_dual = socket.get_ref().local_addr().is_ok_and(dual_stack::is_dual);
         tally.update(clock.now(), &links.status.borrow());
         Self {
             parts: Parts::begin(node),
@@ -142,8 +143,8 @@ impl EventLoop {
                     Some(request) => self.answer(request),
                     None => return,
                 },
-                ready = self.socket.readable() => {
-                    if ready.is_ok() {
+                is_ready = async { self.socket.readable().await.is_ok() } => {
+                    if is_ready {
                         self.receive();
                     }
                 }
@@ -161,7 +162,9 @@ impl EventLoop {
             self.note_motives(was_expired);
             match output {
                 Output::Save(state) => self.disk.save(state),
-                Output::Send { to, datagram } => self.routes.send(self.clock.now(), &self.socket, to, datagram),
+                Output::Send { to, datagram } => {
+                    self.routes.send(self.clock.now(), self.socket.get_ref(), to, datagram);
+                }
                 Output::Event(Event::Alarm(alarm)) => self.tally.alarm(alarm),
                 Output::Event(Event::Committed { .. }) => self.has_news = true,
                 Output::Event(event) => {
@@ -223,7 +226,8 @@ impl EventLoop {
         // One byte more than any datagram has, so that a longer one is noticed.
         let mut buffer = [0; DATAGRAM_SIZE_MAX + 1];
         for _ in 0..DATAGRAMS_PER_TURN {
-            let Ok((length, from)) = self.socket.try_recv_from(&mut buffer) else { return };
+            let received = self.socket.try_io(Interest::READABLE, |socket| socket.recv_from(&mut buffer));
+            let Ok((length, from)) = received else { return };
             let now = self.clock.now();
             let from = dual_stack::canonical(from);
             let Some(datagram) = buffer.get_mut(..length) else { return };

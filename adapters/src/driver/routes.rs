@@ -10,10 +10,14 @@
 //! A datagram is *fresh* if it cannot be a replay. The address of a fresh datagram is a *source*. The address of any other
 //! authentic datagram, such as a handshake request, is only a *claim*.
 
-use std::{collections::BTreeMap, io, net::SocketAddr};
+use std::{
+    collections::BTreeMap,
+    io,
+    net::{SocketAddr, UdpSocket},
+};
 
 use symphony_raft::{Duration, Instant, NodeId};
-use tokio::{net::UdpSocket, sync::watch};
+use tokio::sync::watch;
 
 use crate::{dual_stack, udp::Candidates};
 
@@ -94,9 +98,9 @@ impl Routes {
         let mut is_sent = false;
         for address in self.targets(now, to).into_iter().flatten() {
             let target = if self.is_dual { dual_stack::mapped(address) } else { address };
-            match socket.try_send_to(datagram, target) {
+            match socket.send_to(datagram, target) {
                 Ok(_) => is_sent = true,
-                // The socket is new, or its buffer is full for a moment.
+                // The socket's buffer is full for a moment.
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
                 Err(error) => failure = Some((address, error)),
             }

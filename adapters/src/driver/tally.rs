@@ -2,7 +2,7 @@
 
 use std::{collections::HashMap, net::SocketAddr, sync::Arc};
 
-use metrics::{SharedString, counter, gauge};
+use metrics::{Counter, SharedString, counter, gauge};
 use symphony_raft::{Alarm, DatagramError, Duration, Instant, NodeId};
 
 use super::Status;
@@ -20,6 +20,9 @@ const LEADERLESS_LOG_INTERVAL: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub(super) struct Tally {
     node: SharedString,
+    /// The counter of accepted datagrams, from the first one on. To look it up for each would take about a twentieth of
+    /// an idle node's processor time.
+    accepted: Option<Counter>,
     logged: HashMap<DatagramError, Instant>,
     /// When the log says why there is no leader; none while there is one.
     leaderless_log_at: Option<Instant>,
@@ -27,11 +30,13 @@ pub(super) struct Tally {
 
 impl Tally {
     pub(super) fn new(node: NodeId) -> Self {
-        Self { node: Arc::<str>::from(node.0.to_string()).into(), logged: HashMap::new(), leaderless_log_at: None }
+        let node = Arc::<str>::from(node.0.to_string()).into();
+        Self { node, accepted: None, logged: HashMap::new(), leaderless_log_at: None }
     }
 
-    pub(super) fn accepted(&self) {
-        counter!("symphony_datagrams_accepted_total", "node" => self.node.clone()).increment(1);
+    pub(super) fn accepted(&mut self) {
+        let register = || counter!("symphony_datagrams_accepted_total", "node" => self.node.clone());
+        self.accepted.get_or_insert_with(register).increment(1);
     }
 
     pub(super) fn refused(&mut self, now: Instant, error: DatagramError, from: SocketAddr) {
