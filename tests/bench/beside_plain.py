@@ -1,6 +1,6 @@
 """Compares the processor time of Symphony with that of plain tables: `tests/bench/python tests/bench/beside_plain.py`.
 
-Symphony indexes an item a minute after its last write, and that work counts. So that these minutes overlap, each
+Symphony indexes an item some seconds after its last write, and that work counts. So that these waits overlap, each
 scenario has an installation and a thread of its own. The scenarios take turns with their work. What an idle
 installation uses in the same time is subtracted.
 """
@@ -23,13 +23,15 @@ from pathlib import Path
 import psycopg
 import records
 from databases import KINDS, PostgreSQL, SQLite
-from installation import Installation
+from installation import SEGMENT_LEN_MAX, Installation
 from processes import command_seconds
 from rabbitmq_server import rabbitmq_url
 from records import Record
 from table import MISSING, Row, figure, markdown
 from waiting import DEADLINE, wait_for
 
+# The records fill whole segments, so that the search index takes all of them.
+RECORDS = 5 * SEGMENT_LEN_MAX
 HTTP_BATCH = 500
 # A manager uploads so many messages together, by default.
 QUEUE_BATCH = 100
@@ -105,8 +107,12 @@ class Trial:
         time.sleep(1)
         return self.seconds() - before < QUIET_SHARE
 
+    def wait_until_quiet(self) -> None:
+        wait_for("the end of the work", self.is_quiet, seconds=10 * DEADLINE)
+
     def wait_for_index(self) -> None:
-        wait_for("the search index", lambda: self.is_quiet() and self.symphony.is_indexed(), seconds=10 * DEADLINE)
+        self.symphony.wait_for_index()
+        self.wait_until_quiet()
 
     def write(self, name: str, count: int, work: Callable[[], object], plain: Callable[[], object]) -> None:
         """Measures a write of `count` records, until the search index has them."""
@@ -115,7 +121,7 @@ class Trial:
         work()
 
         with others_may_work():
-            wait_for("the end of a write", self.is_quiet, seconds=10 * DEADLINE)
+            self.wait_until_quiet()
             written = self.seconds()
             self.wait_for_index()
             ended = self.seconds() + self.database.merge_indexes()
@@ -310,7 +316,7 @@ def measure(program: Path, names: list[str], size: int, stack: ExitStack) -> lis
         started = {key: start.result() for key, start in starts.items()}
         idle = {kind: started.pop(("idle", kind)) for kind in KINDS}
         trials = {(name, kind): Trial(symphony, idle[kind], size) for (name, kind), symphony in started.items()}
-        list(threads.map(Trial.wait_for_index, trials.values()))
+        list(threads.map(Trial.wait_until_quiet, trials.values()))
 
         runs = [threads.submit(play, name, trial) for (name, _), trial in trials.items()]
         for run in runs:
@@ -351,7 +357,7 @@ def table_of_memory(trials_by_kind: list[list[Trial]]) -> str:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("symphony", type=Path, help="the program symphony")
-    parser.add_argument("--records", type=int, default=20_000, help="sensors, and rows of a table (default: 20000)")
+    parser.add_argument("--records", type=int, default=RECORDS, help=f"sensors, or rows (default: {RECORDS})")
     parser.add_argument("--only", nargs="+", choices=SCENARIOS, default=list(SCENARIOS), help="run only these")
     options = parser.parse_args()
     with ExitStack() as stack:

@@ -3,6 +3,7 @@
 import json
 import secrets
 import subprocess
+import time
 import uuid
 from collections.abc import Iterable, Sequence
 from contextlib import ExitStack, closing
@@ -16,6 +17,12 @@ from records import Record
 from waiting import DEADLINE, free_port, wait_for
 
 TOKEN = secrets.token_hex(16)
+
+# The leader checks every 10 s for items that have rested for 10 s, and indexes them in segments of this length.
+INDEX_DELAY_SECONDS = 22
+SEGMENT_LEN_MAX = 4096
+
+UNINDEXED = "SELECT COUNT(*) FROM items WHERE stored_at_ms > (SELECT indexed_until_ms FROM change_ids)"
 
 SETTINGS = """
 log.filter = "info"
@@ -124,10 +131,11 @@ class Installation:
     def changes(self) -> int:
         return self.database.number("SELECT COUNT(*) FROM changes_packed")
 
-    def is_indexed(self) -> bool:
-        """Returns whether the search index has all items. Releases without `unindexed_items` index as they write."""
-        has_list = self.database.has_table("unindexed_items")
-        return not has_list or not self.database.query("SELECT 1 FROM unindexed_items LIMIT 1")
+    def wait_for_index(self) -> None:
+        """Waits until the items fill no further segment of the search index. Earlier releases index as they write."""
+        if self.database.has_table("search_segments"):
+            time.sleep(INDEX_DELAY_SECONDS)
+            wait_for("the index", lambda: self.database.number(UNINDEXED) < SEGMENT_LEN_MAX, seconds=10 * DEADLINE)
 
     def seconds(self) -> float:
         """Returns the processor time of Symphony's processes and of its database."""
