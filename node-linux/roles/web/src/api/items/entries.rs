@@ -2,7 +2,10 @@
 
 use std::{collections::BTreeMap, fmt};
 
-use axum::extract::{FromRequest, Request};
+use axum::{
+    body::Bytes,
+    extract::{FromRequest, Request},
+};
 use serde::{
     Deserialize, Deserializer,
     de::{SeqAccess, Visitor},
@@ -10,7 +13,7 @@ use serde::{
 use serde_json::value::RawValue;
 use symphony_adapters::http::Problem;
 use symphony_model::{api::ItemBatch, change::reading::ItemReading, item::weight::Weight};
-use symphony_service::format::request::JsonBody;
+use symphony_service::format::request::JsonText;
 use symphony_store::MessageBatch;
 
 use super::{
@@ -21,7 +24,8 @@ use crate::api::authority::discard_body;
 
 /// The body of a request, whose entries are not parsed yet.
 pub(super) struct PostedBatch {
-    entries: Vec<(Box<RawValue>, Weight)>,
+    /// The texts of the entries share the memory of the body.
+    entries: Vec<(Bytes, Weight)>,
     is_batch: bool,
     readings: BTreeMap<String, ItemReading>,
     shares: [Share; 2],
@@ -38,22 +42,23 @@ pub(super) struct Entries {
 /// An [`ItemBatch`] as text. A body without `items` is a single entry.
 #[derive(Deserialize)]
 #[serde(expecting = "a record, or an object with `items`")]
-struct Outline {
-    items: Option<RawEntries>,
-    #[serde(default, deserialize_with = "present")]
-    readings: Option<Box<RawValue>>,
+struct Outline<'a> {
+    #[serde(borrow)]
+    items: Option<RawEntries<'a>>,
+    #[serde(borrow, default, deserialize_with = "present")]
+    readings: Option<&'a RawValue>,
 }
 
 /// Takes `null` for a value, so that it is refused as the schema says.
-fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Box<RawValue>>, D::Error> {
-    Box::deserialize(deserializer).map(Some)
+fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<&'de RawValue>, D::Error> {
+    Deserialize::deserialize(deserializer).map(Some)
 }
 
 /// The entries of a request as text. A body has room for millions of short entries, so those beyond the limit are only
 /// counted.
 #[derive(Default)]
-struct RawEntries {
-    first: Vec<Box<RawValue>>,
+struct RawEntries<'a> {
+    first: Vec<&'a [u8]>,
     count: usize,
 }
 
@@ -68,18 +73,15 @@ impl<S: Send + Sync> FromRequest<S> for PostedBatch {
                 return Err(problem);
             }
         };
-        let JsonBody::<Box<RawValue>>(body) = JsonBody::from_request(request, state).await?;
-        let outline = entry::parse::<Outline>(body.get().as_bytes()).map_err(Problem::unprocessable)?;
+        let JsonText(body) = JsonText::from_request(request, state).await?;
+        let outline = entry::parse::<Outline<'_>>(&body).map_err(Problem::unprocessable)?;
         let is_batch = outline.value.items.is_some();
         let Outline { items, readings } = if is_batch { outline.accept("request") } else { outline.value };
-        let items = items.unwrap_or_else(move || RawEntries { first: vec![body], count: 1 });
+        let items = items.unwrap_or_else(|| RawEntries { first: vec![&body], count: 1 });
         check_count(items.count)?;
-        let readings = readings.map(|readings| read_readings(&readings)).transpose()?.unwrap_or_default();
+        let readings = readings.map(read_readings).transpose()?.unwrap_or_default();
 
-        let with_weight = |entry: Box<RawValue>| {
-            let weight = Weight::from_json(entry.get().as_bytes());
-            (entry, weight)
-        };
+        let with_weight = |entry| (body.slice_ref(entry), Weight::from_json(entry));
         let entries: Vec<_> = items.first.into_iter().map(with_weight).collect();
         // An entry beyond the limit is never parsed, so its refusal need not wait.
         let weights = entries.iter().map(|(_, weight)| *weight).filter(|weight| !weight.exceeds(Weight::ITEM_MAX));
@@ -110,13 +112,13 @@ impl PostedBatch {
     }
 }
 
-impl<'de> Deserialize<'de> for RawEntries {
+impl<'de: 'a, 'a> Deserialize<'de> for RawEntries<'a> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         deserializer.deserialize_seq(Self::default())
     }
 }
 
-impl<'de> Visitor<'de> for RawEntries {
+impl<'de: 'a, 'a> Visitor<'de> for RawEntries<'a> {
     type Value = Self;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -124,10 +126,10 @@ impl<'de> Visitor<'de> for RawEntries {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(mut self, mut entries: A) -> Result<Self, A::Error> {
-        while let Some(entry) = entries.next_element()? {
+        while let Some(entry) = entries.next_element::<&RawValue>()? {
             self.count += 1;
             if self.count <= ItemBatch::ENTRIES_MAX {
-                self.first.push(entry);
+                self.first.push(entry.get().as_bytes());
             }
         }
         Ok(self)

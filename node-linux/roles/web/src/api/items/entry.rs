@@ -125,10 +125,9 @@ impl EntryError {
     }
 }
 
-pub(super) fn read(entry: &RawValue, weight: Weight) -> Result<Entry, EntryError> {
+pub(super) fn read(json: &[u8], weight: Weight) -> Result<Entry, EntryError> {
     weight.check_item().map_err(EntryError::Invalid)?;
 
-    let json = entry.get().as_bytes();
     let unreadable = |first| EntryError::Unreadable(mistakes(json).unwrap_or(first));
     let (envelope, member) = match serde_json::from_slice(json) {
         Ok(envelope) => (envelope, Some("item")),
