@@ -5,6 +5,8 @@ mod dev;
 mod formats;
 mod keys;
 mod members;
+#[cfg(target_os = "linux")]
+mod memory;
 mod metrics;
 mod operate;
 mod private_files;
