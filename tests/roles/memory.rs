@@ -63,6 +63,19 @@ async fn a_body_is_in_memory_once() {
 }
 
 #[tokio::test]
+async fn an_item_with_the_longest_text_takes_at_most_64_mib() {
+    let serve = Serve::start().await;
+    let before = serve.peak_mib();
+
+    for word in ["old ", "new "] {
+        let status = serve.post(1, &json!({"text": word.repeat(TEXT_SIZE / word.len())})).await;
+        assert_eq!(status, Some(StatusCode::OK));
+    }
+    let taken = serve.peak_mib() - before;
+    assert!(taken <= 64, "{taken} MiB");
+}
+
+#[tokio::test]
 async fn items_with_the_most_values_fit_into_a_web_node() {
     let manifest = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy/kubernetes/web.yaml")).unwrap();
     let (_, limit) = manifest.split_once("limits: { memory: ").unwrap();
