@@ -63,7 +63,8 @@ impl FromStr for Currency {
     type Err = UnknownCurrency;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let code = CODES.iter().find(|code| code.eq_ignore_ascii_case(text.trim()));
+        let upper = || text.trim().bytes().map(|byte| byte.to_ascii_uppercase());
+        let code = CODES.binary_search_by(|code| code.bytes().cmp(upper())).ok().and_then(|at| CODES.get(at));
         code.copied().map(Self).ok_or_else(|| UnknownCurrency(text.to_owned()))
     }
 }
@@ -87,7 +88,7 @@ const SHARED: &[(&str, &str)] = &[
     ("XPF", "NC PF WF"),
 ];
 
-/// Current codes of ISO 4217.
+/// Current codes of ISO 4217, sorted.
 pub(super) const CODES: &[&str] = &[
     "AED", "AFN", "ALL", "AMD", "AOA", "ARS", "AUD", "AWG", "AZN", "BAM", "BBD", "BDT", "BGN", "BHD", "BIF", "BMD",
     "BND", "BOB", "BRL", "BSD", "BTN", "BWP", "BYN", "BZD", "CAD", "CDF", "CHF", "CLP", "CNY", "COP", "CRC", "CUP",
@@ -100,3 +101,15 @@ pub(super) const CODES: &[&str] = &[
     "TJS", "TMT", "TND", "TOP", "TRY", "TTD", "TWD", "TZS", "UAH", "UGX", "USD", "UYU", "UZS", "VES", "VND", "VUV",
     "WST", "XAF", "XCD", "XCG", "XOF", "XPF", "YER", "ZAR", "ZMW", "ZWG",
 ];
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_code_is_found_in_any_case() {
+        for code in CODES {
+            assert_eq!(format!(" {} ", code.to_lowercase()).parse(), Ok(Currency(code)));
+        }
+    }
+}
