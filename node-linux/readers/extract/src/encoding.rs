@@ -17,7 +17,7 @@ use url::Url;
 /// Bytes after which the detector has seen enough. It is too slow for all of a large file.
 const GUESS_SIZE: usize = 256 * 1024;
 
-/// Bytes that it gets at once.
+/// Bytes that are taken or skipped together.
 const PART_SIZE: usize = 4096;
 
 /// The text of a page.
@@ -131,27 +131,45 @@ fn label_after(text: &[u8], name: &str) -> Option<&'static Encoding> {
 /// Lets chardetng guess the encoding of a text from its bytes, and from the domain that it came from.
 pub fn guess(bytes: impl Read, domain: Option<&str>) -> io::Result<&'static Encoding> {
     let mut bytes = BufReader::with_capacity(PART_SIZE, bytes);
-    let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
-    let mut size = 0;
+    let mut sample = Vec::new();
     let mut follows_ascii = true;
-    while size < GUESS_SIZE {
+    while sample.len() < GUESS_SIZE {
         let part = bytes.fill_buf()?;
         if part.is_empty() {
-            detector.feed(part, true);
             break;
         }
         // ASCII tells nothing, unless it may end a character that the part before has begun.
         if !(follows_ascii && part.is_ascii()) {
-            detector.feed(part, false);
-            size += part.len();
+            sample.extend_from_slice(part);
         }
         follows_ascii = part.is_ascii();
         let part_size = part.len();
         bytes.consume(part_size);
     }
 
+    // The detector takes any valid UTF-8 for that, but only after it has tried all other encodings.
+    let is_complete = sample.len() < GUESS_SIZE;
+    let fault = str::from_utf8(&sample).err();
+    if fault.is_none_or(|fault| fault.error_len().is_none() && !is_complete) {
+        return Ok(UTF_8);
+    }
+
+    let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
+    detector.feed(&sample, is_complete);
     // The detector panics on a domain with a dot, a capital or a letter that is not ASCII.
     let domain = domain.and_then(|host| host.rsplit('.').find(|label| !label.is_empty()));
     let domain = domain.filter(|it| it.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-')));
     Ok(detector.guess(domain.map(str::as_bytes), Utf8Detection::Allow))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_end_of_the_sample_may_cut_a_character_of_utf_8() {
+        let long = format!("a{}", "ä".repeat(GUESS_SIZE));
+        assert_eq!(guess(long.as_bytes(), None).unwrap(), UTF_8);
+        assert_eq!(guess(&b"un caf\xe9"[..], None).unwrap(), WINDOWS_1252);
+    }
 }
