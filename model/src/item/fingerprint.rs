@@ -69,9 +69,9 @@ impl Fingerprint {
     fn add(mut self, texts: &[&str]) -> Self {
         for text in texts {
             self.0.write(text.as_bytes());
-            self.0.write(&[0xfe]);
+            self.0.write_u8(0xfe);
         }
-        self.0.write(&[0xff]);
+        self.0.write_u8(0xff);
         self
     }
 }
@@ -83,6 +83,14 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_stored_fingerprint_keeps_its_value() {
+        let price = json!({"amount": "12.50", "currency": "EUR"});
+        let fields = json!({"availability": "in_stock", "name": "Saw", "price": price, "sku": "A1", "stock": 7});
+        let item = json!({"id": "a", "site": "s", "url": "", "title": "Saw", "fields": fields, "scraped_at_ms": 1});
+        assert_eq!(Fingerprint::of(&serde_json::from_value(item).unwrap()), -6_120_015_673_017_149_406);
+    }
 
     #[test]
     fn every_difference_shows() {
