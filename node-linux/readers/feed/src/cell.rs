@@ -26,7 +26,7 @@ pub(crate) const NO_RESULT: &str = "#FORMULA";
 pub(crate) const NOT_COMPUTED: &str = "its formula has no result: open the file in a spreadsheet, and save it again";
 
 /// A cell, without spaces around its text.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Cell {
     pub(crate) text: String,
     /// Whether a workbook holds it as a number. Its text then has a decimal point, and no other separator.
@@ -58,7 +58,7 @@ pub(crate) struct Cell {
 }
 
 /// A row that is not empty.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Row {
     /// Its number in a spreadsheet, from 1.
     pub(crate) number: u32,
@@ -108,7 +108,11 @@ pub(crate) fn finish(step: Step) -> Result<(), Refusal> {
 impl Cell {
     /// Returns a cell with this text, in one line.
     pub(crate) fn from_text(text: &str) -> Self {
-        let is_gap = |char: char| char.is_whitespace() || char.is_control() || matches!(char, '\u{feff}' | '\u{200b}');
+        // Most cells need only be copied.
+        if is_tidy(text) {
+            return Self { text: text.to_owned(), ..Self::default() };
+        }
+
         let text = text.trim_matches(is_gap);
         // Exporters write `="0815"` or `'0815` to keep a spreadsheet from taking the digits for a number.
         let formula = text.strip_prefix("=\"").and_then(|text| text.strip_suffix('"'));
@@ -125,9 +129,20 @@ impl Cell {
         Self { text: line, ..Self::default() }
     }
 
+    /// Returns a cell like [`Self::from_text`]. Bytes that are no UTF-8 are replaced.
+    pub(crate) fn from_bytes(bytes: &[u8]) -> Self {
+        // `from_utf8_lossy` checks byte by byte, which took 2 % of the time of reading a table.
+        str::from_utf8(bytes).map_or_else(|_| Self::from_text(&String::from_utf8_lossy(bytes)), Self::from_text)
+    }
+
     /// Returns the text that a field gets.
     pub(crate) fn shown(&self) -> &str {
         self.formatted.as_deref().unwrap_or(&self.text)
+    }
+
+    /// Returns the cell without its content.
+    pub(crate) fn style(&self) -> Self {
+        Self { text: String::new(), formatted: None, exact: None, label: self.label.clone(), ..*self }
     }
 
     /// Returns the size of its text, in bytes.
@@ -171,6 +186,21 @@ pub(crate) fn round(number: &str, places: usize) -> Option<String> {
     Some(if places == 0 { whole.to_owned() } else { format!("{whole}.{fraction}") })
 }
 
+/// Returns whether a text has single spaces between its words, no wide characters, and no mark of an exporter at its start.
+fn is_tidy(text: &str) -> bool {
+    let mut previous = ' ';
+    let fits = |char: char| match (std::mem::replace(&mut previous, char), char) {
+        (_, '!'..='~') => true,
+        (before, ' ') => before != ' ',
+        _ => !is_gap(char) && narrow(char) == char,
+    };
+    text.chars().all(fits) && previous != ' ' && !text.starts_with(['=', '\''])
+}
+
+fn is_gap(char: char) -> bool {
+    char.is_whitespace() || char.is_control() || matches!(char, '\u{feff}' | '\u{200b}')
+}
+
 /// Returns the ASCII character for one of full width, and any other as it is.
 fn narrow(char: char) -> char {
     match char {
@@ -208,9 +238,11 @@ impl Row {
             cell.text = cell.text.as_str().to_owned();
         }
         self.size += cell.size();
-        self.cells.resize_with(self.cells.len().max(column + 1), Cell::default);
         if let Some(place) = self.cells.get_mut(column) {
             *place = cell;
+        } else {
+            self.cells.resize_with(column, Cell::default);
+            self.cells.push(cell);
         }
         if self.size > CUT_SIZE {
             self.cut_longest();
@@ -251,4 +283,25 @@ pub(crate) struct CellProblem {
     pub(crate) column: usize,
     /// The problem and its remedy, for the user.
     pub(crate) text: String,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_text_loses_its_gaps_marks_and_wide_characters() {
+        for (written, text) in [
+            ("Säge 5 €", "Säge 5 €"),
+            (" a", "a"),
+            ("a ", "a"),
+            ("a  b", "a b"),
+            ("a\u{a0}b\x7fc\u{200b}", "a b c"),
+            ("１２", "12"),
+            ("'08", "08"),
+            ("=\"08\"", "08"),
+        ] {
+            assert_eq!(Cell::from_text(written).text, text, "{written:?}");
+        }
+    }
 }

@@ -102,7 +102,7 @@ fn read(
     let row_limit = if scope == Scope::Whole { usize::MAX } else { GLANCE_ROWS };
     let mut table = Table::open(content, context.settings, context.memory, size_max)?;
     let export_cells = Some(context.settings.export_cells.unwrap_or_else(|| context.memory.export_cells()));
-    if matches!(table, Table::Empty) {
+    if table.is_empty() {
         report.format = table.describe(&View::Whole);
         // The document has no columns, so the feed keeps those of its last list.
         report.reading =
@@ -236,7 +236,7 @@ impl CheckedList {
 
     fn without_rows(stored: Option<StoredItems>) -> Self {
         Self {
-            table: Table::Empty,
+            table: Table::default(),
             sheets: Vec::new(),
             export_times: Vec::new(),
             keys: Keys::with_capacity(0),

@@ -5,6 +5,7 @@
 //! - `names`: what the names in XML and JSON say about the structure of a list.
 //! - `inheritance`, `outer_currency`: what a row gets from its product, and from the document, in both.
 //! - `empty_document`: recognises either without rows.
+//! - `kept_rows`: holds the rows of the slower formats for the next pass.
 //! - `memory_budget`: the limits that all readers obey.
 //! - `texts`: the entry point for tests of the readers alone.
 
@@ -16,6 +17,7 @@ mod empty_document;
 mod encoding;
 mod inheritance;
 mod json;
+mod kept_rows;
 mod memory_budget;
 mod names;
 mod outer_currency;

@@ -75,7 +75,7 @@ pub(crate) fn visit(mut text: impl Read, separator: u8, visit: Visitor<'_>) -> S
         }
 
         for (column, text) in &split.cells {
-            row.set(*column, Cell::from_text(&String::from_utf8_lossy(text)))?;
+            row.set(*column, Cell::from_bytes(text))?;
         }
         if !row.cells.is_empty() {
             row.width = split.width;

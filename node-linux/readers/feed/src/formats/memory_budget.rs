@@ -8,6 +8,9 @@ use crate::refusal::Refusal;
 /// cells of that.
 const HELD_SIZE_MAX: u64 = 80 << 20;
 
+/// Most bytes of the rows that are kept between the passes over a list. That is about 120,000 rows of 14 cells.
+const KEPT_SIZE_MAX: u64 = 32 << 20;
+
 /// Longest line of a text file, and longest text or tag of any other format, in bytes.
 pub(crate) const LINE_SIZE_MAX: usize = 1 << 20;
 
@@ -60,6 +63,11 @@ impl MemoryBudget {
         LimitedReader::new(reader, self.left, self.full()).read_to_end(&mut content)?;
         self.take(content.len())?;
         Ok(content)
+    }
+
+    /// Returns the bytes that kept rows may take. A large file leaves them fewer, and is never refused for them.
+    pub(crate) fn for_kept_rows(self) -> usize {
+        usize::try_from(KEPT_SIZE_MAX.min(self.left / 2)).unwrap_or_default()
     }
 
     /// Returns the refusal of a list that is too large when it is unpacked.

@@ -123,6 +123,11 @@ impl Workbook {
         Err(Refusal(format!("the workbook has {fault}: set `sheet` to one of {names}")))
     }
 
+    /// Returns the memory that its texts and styles leave.
+    pub(crate) fn budget(&self) -> MemoryBudget {
+        self.budget
+    }
+
     /// Returns the encoding of an XLS file before Excel 97.
     pub(crate) fn charset(&self) -> Option<Charset> {
         if let Reader::Xls(reader) = &self.reader { reader.charset() } else { None }

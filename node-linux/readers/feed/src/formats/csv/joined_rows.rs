@@ -48,7 +48,7 @@ fn ends_with_inch_mark(text: &[u8]) -> bool {
 
 /// Returns whether two cells look like prices of one column.
 fn are_prices(upper: &[u8], lower: &[u8], separator: u8) -> bool {
-    let [upper, lower] = [upper, lower].map(|text| Cell::from_text(&String::from_utf8_lossy(text)));
+    let [upper, lower] = [upper, lower].map(Cell::from_bytes);
     match (amount_of(&upper), amount_of(&lower)) {
         // Sentences have whole numbers after commas.
         (Some(upper), Some(lower)) if separator == b',' && upper.places == 0 && lower.places > 0 => false,

@@ -1,6 +1,6 @@
 //! Turns the members of an object into cells.
 
-use std::{collections::HashSet, fmt};
+use std::fmt;
 
 use serde::de::{self, Deserializer as _, MapAccess};
 use serde_json::{Number, Value, value::RawValue};
@@ -48,7 +48,9 @@ pub(super) fn elements(cell: &Cell) -> Option<Vec<&RawValue>> {
 pub(super) fn cells(record: &str) -> Option<Vec<Member>> {
     let mut cells = Vec::new();
     add_members(record, "", 1, &mut cells)?;
-    let headings: HashSet<_> = cells.iter().map(|(heading, _)| heading).collect();
+    let mut headings: Vec<_> = cells.iter().map(|(heading, _)| (heading.len(), heading)).collect();
+    headings.sort_unstable();
+    headings.dedup();
     (headings.len() == cells.len()).then_some(cells)
 }
 
@@ -57,8 +59,10 @@ fn add_members(object: &str, prefix: &str, depth: usize, cells: &mut Vec<Member>
     let members = parser.deserialize_map(InOrder).ok()?;
     parser.end().ok()?;
 
+    cells.reserve(members.len().min(COLUMNS_MAX));
     for (name, value) in members {
-        let heading = format!("{prefix}{name:.NAME_LEN_MAX$}");
+        let is_whole = prefix.is_empty() && name.len() <= NAME_LEN_MAX;
+        let heading = if is_whole { name } else { format!("{prefix}{name:.NAME_LEN_MAX$}") };
         let json = value.get();
         if cells.len() > COLUMNS_MAX {
             break;
@@ -76,6 +80,11 @@ fn add_members(object: &str, prefix: &str, depth: usize, cells: &mut Vec<Member>
 fn cell(json: &str) -> Option<Cell> {
     if json.starts_with(['{', '[']) {
         return Some(text(&without_layout(json)));
+    }
+    // A text without escapes needs no parser.
+    if let Some(string) = json.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).filter(|it| !it.contains('\\'))
+    {
+        return Some(text(string));
     }
     Some(match serde_json::from_str(json).ok()? {
         Value::Null => Cell::default(),
