@@ -85,18 +85,24 @@ impl Separator {
 impl<'a> Digits<'a> {
     /// Reads digits and separators. Returns none if they are no number with this decimal separator.
     pub fn parse(text: &'a str, decimal: Separator) -> Option<Self> {
-        let (grouped, fraction) = text.split_once(decimal.mark()).unwrap_or((text, ""));
-        let is_number = is_digits(fraction) && (is_digits(grouped) || has_thousands(grouped, decimal.other().mark()));
-        is_number.then_some(Self { grouped, fraction })
+        let (before, last_digits) = split_last_digits(text);
+        let digits = match before.strip_suffix(decimal.mark()) {
+            Some(grouped) => Self { grouped, fraction: last_digits },
+            None => Self { grouped: text, fraction: "" },
+        };
+        (is_digits(digits.grouped) || has_thousands(digits.grouped, decimal.other().mark())).then_some(digits)
     }
 
-    /// Returns the digits before the decimal separator, without leading zeros. It is empty for a number below 1.
-    pub fn whole(&self) -> String {
-        self.grouped.chars().filter(char::is_ascii_digit).skip_while(|digit| *digit == '0').collect()
+    /// Returns the ASCII digits before the decimal separator, without leading zeros. A number below 1 has none.
+    pub fn whole(&self) -> impl Iterator<Item = u8> {
+        self.grouped.bytes().filter(u8::is_ascii_digit).skip_while(|digit| *digit == b'0')
     }
 
     /// Returns whether the digits may be an IP address. A round number such as `1.200.000.000` is none.
     fn is_address(&self) -> bool {
+        if self.grouped.len() < "1.1.1.1".len() {
+            return false;
+        }
         let mut groups = self.grouped.split('.');
         let has_four_bytes = groups.clone().count() == 4 && groups.all(|group| group.parse::<u8>().is_ok());
         has_four_bytes && self.fraction.is_empty() && !self.grouped.ends_with("000")
@@ -116,7 +122,8 @@ impl<'a> NumberText<'a> {
             return None;
         }
 
-        let (digits, exponent) = match unsigned.split_once(['E', 'e']) {
+        let exponent_at = unsigned.bytes().position(|byte| matches!(byte, b'E' | b'e'));
+        let (digits, exponent) = match exponent_at.and_then(|at| unsigned.get(..at).zip(unsigned.get(at + 1..))) {
             // `12E3` is rather an article number.
             Some((digits, power)) if digits.contains(['.', ',']) || power.starts_with(['+', '-']) => {
                 (digits, Some(power.parse().ok()?))
@@ -172,7 +179,7 @@ impl<'a> NumberText<'a> {
         let Some(Digits { grouped, fraction }) = self.with_point else { return false };
         let has_leading_zero = grouped.len() > 1 && grouped.starts_with('0');
         let is_plain = fraction.is_empty() && is_digits(grouped);
-        let has_gaps = fraction.is_empty() && grouped.contains(' ');
+        let has_gaps = fraction.is_empty() && !is_plain && grouped.contains(' ');
         match self.sign {
             Sign::None => has_leading_zero || (is_plain && grouped.len() >= CODE_DIGITS_MIN),
             Sign::Plus => has_gaps || (is_plain && grouped.len() >= TELEPHONE_DIGITS_MIN),
@@ -201,7 +208,8 @@ impl<'a> NumberText<'a> {
         let sign = if matches!(self.sign, Sign::Minus | Sign::AccountingMinus) { "-" } else { "" };
         let point = if digits.fraction.is_empty() { "" } else { "." };
         let exponent = self.exponent.map(|power| format!("e{power}")).unwrap_or_default();
-        let json = format!("{sign}{:0>1}{point}{}{exponent}", digits.whole(), digits.fraction);
+        let whole: String = digits.whole().map(char::from).collect();
+        let json = format!("{sign}{whole:0>1}{point}{}{exponent}", digits.fraction);
         json.parse().is_ok_and(f64::is_finite).then_some(json)
     }
 }
@@ -223,18 +231,26 @@ fn is_digits(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
+/// Splits a text before the digits at its end: `1.25` into `1.` and `25`.
+fn split_last_digits(text: &str) -> (&str, &str) {
+    text.split_at(text.len() - text.bytes().rev().take_while(u8::is_ascii_digit).count())
+}
+
 /// Returns whether a whole number is written in groups, with `mark` or with [`GAPS`] between them.
 fn has_thousands(whole: &str, mark: char) -> bool {
+    if split_last_digits(whole).1.len() != 3 {
+        return false;
+    }
     let mut groups = whole.split(|char| char == mark || GAPS.contains(&char));
     if !groups.clone().all(is_digits) || (whole.contains(mark) && whole.contains(GAPS)) {
         return false;
     }
-    let (Some(first), Some(last)) = (groups.next(), groups.next_back()) else { return false };
+    let (Some(first), Some(_last)) = (groups.next(), groups.next_back()) else { return false };
 
     let has_middle_of = |len| groups.clone().all(|group| group.len() == len);
     // India writes 12,34,567.
     let is_regular = has_middle_of(3) || (mark == ',' && has_middle_of(2));
-    (1..=3).contains(&first.len()) && !first.starts_with('0') && last.len() == 3 && is_regular
+    (1..=3).contains(&first.len()) && !first.starts_with('0') && is_regular
 }
 
 #[cfg(test)]

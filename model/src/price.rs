@@ -36,8 +36,13 @@ impl Money {
     pub fn of_micros(micros: i64, currency: String) -> Self {
         let sign = if micros < 0 { "-" } else { "" };
         let size = micros.unsigned_abs();
-        let fraction = format!("{:0PLACES$}", size % 1_000_000);
-        Self { amount: format!("{sign}{}.{:0<2}", size / 1_000_000, fraction.trim_end_matches('0')), currency }
+        let mut fraction = size % 1_000_000;
+        let mut places = PLACES;
+        while places > 2 && fraction.is_multiple_of(10) {
+            fraction /= 10;
+            places -= 1;
+        }
+        Self { amount: format!("{sign}{}.{fraction:0places$}", size / 1_000_000), currency }
     }
 
     /// Compares two prices; none if their currencies differ, or one is no number.

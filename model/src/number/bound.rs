@@ -53,6 +53,11 @@ pub struct Notation<'a> {
 impl<'a> Notation<'a> {
     /// Splits any text. The rest need not be a number.
     pub fn split(text: &'a str) -> Self {
+        // Most readings are bare numbers.
+        if text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'.' | b',' | b'-')) {
+            return Self { bound: None, number: text, unit: "" };
+        }
+
         let text = text.trim();
         let after_sign = SIGNS.iter().find_map(|(sign, bound)| Some((Some(*bound), text.strip_prefix(sign)?)));
         let before_plus = || Some((Some(Bound::AtLeast), text.strip_suffix('+')?));
@@ -75,7 +80,7 @@ impl<'a> Notation<'a> {
     /// A plain number has the empty unit. A plain 0, which fits any unit, has none.
     pub fn unit_name(&self) -> Option<String> {
         if self.unit.is_empty() {
-            return self.number.contains(|char| matches!(char, '1'..='9')).then(String::new);
+            return self.number.bytes().any(|byte| matches!(byte, b'1'..=b'9')).then(String::new);
         }
         let name = self.unit.replace(|char: char| char.is_whitespace() || char == '.', "");
         // The `s` of `ms` and of `km/s` is no plural.
@@ -111,12 +116,13 @@ fn split_unit(text: &str) -> Option<(&str, &str)> {
     let parts = text.match_indices(starts_unit).map(|(at, _)| text.split_at(at));
     parts
         .map(|(number, unit)| (number.trim_end(), unit))
-        .find(|(number, unit)| is_unit(unit) && NumberText::parse(number).is_some())
+        .find(|(number, unit)| NumberText::parse(number).is_some() && is_unit(unit))
 }
 
 /// Returns whether a text after a number can be its unit. `m3` and `l/100 km` can, but not the rest of `4x4` or of `1/2`.
 fn is_unit(text: &str) -> bool {
-    let has_digit = |part: &str| part.replace("m2", "").replace("m3", "").contains(|char: char| char.is_ascii_digit());
+    let has_digit = |part: &str| part.bytes().any(|byte| byte.is_ascii_digit());
     let name = text.split('/').next().filter(|name| !name.is_empty()).unwrap_or(text);
-    !has_digit(name) && text.split_whitespace().count() <= UNIT_WORDS_MAX
+    let has_number = has_digit(name) && has_digit(&name.replace("m2", "").replace("m3", ""));
+    !has_number && text.split_whitespace().count() <= UNIT_WORDS_MAX
 }

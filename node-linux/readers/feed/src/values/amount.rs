@@ -2,6 +2,8 @@
 //!
 //! `1.234` may be 1.234 or 1234. The other cells of its column decide later which value counts.
 
+use std::iter::repeat;
+
 use symphony_model::{
     item::Money,
     number::{Digits, Separator},
@@ -13,11 +15,14 @@ const PLACES_MAX: usize = 6;
 /// Most digits before them.
 const DIGITS_MAX: usize = 12;
 
-/// The values that a number can have, each with at least two decimal places.
-#[derive(Debug, PartialEq, Eq)]
+/// The millionths in a whole.
+const MICROS: i64 = 1_000_000;
+
+/// The values that a number can have, in millionths.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Amount {
-    with_point: Option<String>,
-    with_comma: Option<String>,
+    with_point: Option<i64>,
+    with_comma: Option<i64>,
 }
 
 impl Amount {
@@ -30,7 +35,7 @@ impl Amount {
     /// Reads a number of a workbook.
     pub(crate) fn from_number(text: &str) -> Option<Self> {
         let value = read(text, Separator::Point)?;
-        Some(Self { with_point: Some(value.clone()), with_comma: Some(value) })
+        Some(Self { with_point: Some(value), with_comma: Some(value) })
     }
 
     /// Reads a number such as `1.29950E+03`. Returns none if it lacks the digits of the cents, which rounding may have
@@ -54,34 +59,67 @@ impl Amount {
 
     /// Returns its value for comparisons. With two possible values, it is the smaller one.
     pub(crate) fn approximate(&self) -> f64 {
-        let values = [&self.with_point, &self.with_comma].into_iter().flatten().filter_map(|value| value.parse().ok());
-        values.reduce(f64::min).unwrap_or_default()
+        match self.with_point.into_iter().chain(self.with_comma).min().unwrap_or_default() {
+            micros if micros < 1 << f64::MANTISSA_DIGITS => micros as f64 / MICROS as f64,
+            // A float cannot hold so many millionths, and the division would round a second time.
+            micros => Money::of_micros(micros, String::new()).amount.parse().unwrap_or_default(),
+        }
     }
 
     /// Returns it as a whole number: with this separator if that fits, or else in the only way that gives one.
     pub(crate) fn whole(&self, separator: Option<Separator>) -> Option<i64> {
-        let whole = |value: &Option<String>| value.as_ref()?.strip_suffix(".00")?.parse().ok();
-        match (separator, whole(&self.with_point), whole(&self.with_comma)) {
+        let whole = |value: Option<i64>| value.filter(|micros| micros % MICROS == 0).map(|micros| micros / MICROS);
+        match (separator, whole(self.with_point), whole(self.with_comma)) {
             (Some(Separator::Point), point, _) if self.with_point.is_some() => point,
             (Some(Separator::Comma), _, comma) if self.with_comma.is_some() => comma,
             (_, point, comma) => point.xor(comma).or(point.filter(|_| point == comma)),
         }
     }
 
-    /// Returns the value with a separator; without one, the value that both give.
-    pub(crate) fn value(self, separator: Option<Separator>) -> Option<String> {
+    /// Returns the millionths with a separator; without one, the value that both give.
+    pub(crate) fn micros(self, separator: Option<Separator>) -> Option<i64> {
         match separator {
             Some(Separator::Point) => self.with_point,
             Some(Separator::Comma) => self.with_comma,
-            None => self.with_point.filter(|value| Some(value) == self.with_comma.as_ref()),
+            None => self.with_point.filter(|_| self.with_point == self.with_comma),
         }
     }
 }
 
-fn read(text: &str, decimal: Separator) -> Option<String> {
+/// Returns a number in millionths, rounded half up.
+fn read(text: &str, decimal: Separator) -> Option<i64> {
     let digits = Digits::parse(text, decimal)?;
-    let whole = Some(digits.whole()).filter(|whole| whole.len() <= DIGITS_MAX)?;
-    let fraction = digits.fraction;
-    let tenths_of_micros: u64 = format!("0{whole}{fraction:0<len$.len$}", len = PLACES_MAX + 1).parse().ok()?;
-    Some(Money::of_micros(i64::try_from((tenths_of_micros + 5) / 10).ok()?, String::new()).amount)
+    if digits.whole().nth(DIGITS_MAX).is_some() {
+        return None;
+    }
+
+    let append = |number: u64, digit: u8| 10 * number + u64::from(digit - b'0');
+    let places = digits.fraction.bytes().chain(repeat(b'0')).take(PLACES_MAX + 1);
+    let tenths_of_micros = places.fold(digits.whole().fold(0, append), append);
+    i64::try_from((tenths_of_micros + 5) / 10).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_number_is_rounded_to_millionths() {
+        for (text, micros) in [
+            ("0012.5", Some(12_500_000)),
+            ("0.00000049", Some(0)),
+            ("0.0000005", Some(1)),
+            ("999,999,999,999.9999999", Some(1_000_000_000_000_000_000)),
+            ("1000000000000", None),
+        ] {
+            assert_eq!(read(text, Separator::Point), micros, "{text}");
+        }
+    }
+
+    #[test]
+    fn the_approximate_value_is_the_nearest_float() {
+        for text in ["0.1", "19.99", "9007199254.740993", "400638133393", "123456789012.345678"] {
+            assert_eq!(Amount::from_number(text).unwrap().approximate(), text.parse::<f64>().unwrap(), "{text}");
+        }
+    }
 }

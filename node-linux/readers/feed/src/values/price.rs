@@ -31,6 +31,15 @@ pub(crate) struct CellPrice<'c> {
     pub(crate) unit: Option<Unit<'c>>,
 }
 
+/// A cell with what it says as a price, for those who ask several times.
+pub(crate) struct ParsedCell<'c> {
+    pub(crate) cell: &'c Cell,
+    /// See [`amount_of`].
+    pub(crate) price: Option<CellPrice<'c>>,
+    /// See [`is_withheld`].
+    pub(crate) is_withheld: bool,
+}
+
 /// The unit after an amount, such as `100 m` in `12.50/100 m`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Unit<'c> {
@@ -64,6 +73,12 @@ pub(crate) struct Price<'c> {
     pub(crate) is_certain: bool,
     pub(crate) is_rounded: bool,
     pub(crate) unit: Option<Unit<'c>>,
+}
+
+impl<'c> ParsedCell<'c> {
+    pub(crate) fn new(cell: &'c Cell) -> Self {
+        Self { cell, price: amount_of(cell), is_withheld: is_withheld(cell) }
+    }
 }
 
 impl<'c> Unit<'c> {
@@ -127,7 +142,7 @@ impl PriceColumn {
             };
         };
         let own = amount.separator();
-        let Some(amount) = amount.value(if self.is_mixed { own } else { self.separator }) else {
+        let Some(micros) = amount.micros(if self.is_mixed { own } else { self.separator }) else {
             return Err(match own {
                 None => {
                     format!("{:?} may have a decimal or a thousands separator: set `decimal` to \",\" or \".\"", text())
@@ -138,7 +153,7 @@ impl PriceColumn {
             });
         };
         // Lists have 0 for products whose price is on request.
-        if amount == "0.00" {
+        if micros == 0 {
             return Ok(None);
         }
 
@@ -152,10 +167,10 @@ impl PriceColumn {
 
         // Only the currency tells how far a number may be rounded.
         let rounded = cell.rounded(currency.minor_digits());
-        let number = cell.is_number.then(|| Amount::from_number(&rounded)?.value(None));
-        let amount = number.flatten().unwrap_or(amount);
+        let number = cell.is_number.then(|| Amount::from_number(&rounded)?.micros(None));
+        let micros = number.flatten().unwrap_or(micros);
         Ok(Some(Price {
-            money: Money { amount, currency: currency.code().to_owned() },
+            money: Money::of_micros(micros, currency.code().to_owned()),
             is_certain: exact.is_some(),
             is_rounded: rounded != cell.text,
             unit,
@@ -172,12 +187,12 @@ pub(crate) fn sign_of(cell: &Cell) -> Option<Sign> {
 
 /// Returns whether a cell says that there is no price, as "on request" or a dash does.
 pub(crate) fn is_withheld(cell: &Cell) -> bool {
-    let is_other = |char: char| char == '#' || char.is_ascii_digit();
-    cell.text.len() <= PRICE_SIZE_MAX && !cell.text.contains(is_other) && says_no_price(&cell.text)
+    let is_other = |byte: u8| byte == b'#' || byte.is_ascii_digit();
+    cell.text.len() <= PRICE_SIZE_MAX && !cell.text.bytes().any(is_other) && says_no_price(&cell.text)
 }
 
 pub(crate) fn has_digit(cell: &Cell) -> bool {
-    cell.text.contains(|char: char| char.is_ascii_digit())
+    cell.text.bytes().any(|byte| byte.is_ascii_digit())
 }
 
 /// Returns whether any cell of a row is an amount.
@@ -195,7 +210,7 @@ pub(crate) fn amount_of(cell: &Cell) -> Option<CellPrice<'_>> {
 
     // A star points to a footnote.
     let text = cell.text.trim_end_matches(['*', ' ']);
-    let digit = text.find(|char: char| char.is_ascii_digit())?;
+    let digit = first_digit(text)?;
     let in_cents = || {
         let number = CENTS.iter().find_map(|unit| text.strip_suffix(unit))?;
         Some(CellPrice { unit: Some(Unit::CENT), ..split(number.trim_end()).filter(|it| it.sign.is_none())? })
@@ -243,28 +258,32 @@ fn is_suffix(text: &str) -> bool {
 }
 
 fn places(number: &str) -> usize {
-    number.rsplit_once(['.', ',']).map_or(0, |(_, fraction)| fraction.len())
+    number.bytes().rev().position(|byte| matches!(byte, b'.' | b',')).unwrap_or_default()
+}
+
+fn first_digit(text: &str) -> Option<usize> {
+    text.bytes().position(|byte| byte.is_ascii_digit())
 }
 
 /// Splits a text into its amount and the sign of its currency. Returns none if it holds anything else.
 fn split(text: &str) -> Option<CellPrice<'static>> {
-    let first = text.find(|char: char| char.is_ascii_digit())?;
+    let first = first_digit(text)?;
     let (before, _) = text.split_at(first);
     // `.50` is an amount, but the dot of `Fr.50` belongs to its word.
     let bare = before.strip_suffix(['.', ',']).filter(|rest| !rest.ends_with(char::is_alphabetic));
     let (before, rest) = text.split_at(bare.map_or(first, str::len));
-    let (number, after) = rest.split_at(rest.rfind(|char: char| char.is_ascii_digit())? + 1);
+    let (number, after) = rest.split_at(rest.bytes().rposition(|byte| byte.is_ascii_digit())? + 1);
     // `12,-` is a whole amount, and tells the decimal separator.
     let dash = after.strip_prefix([',', '.']).filter(|rest| rest.starts_with(['-', '–', '—']));
     let unit = dash.map_or(after, |rest| rest.trim_start_matches(['-', '–', '—']));
-    let sign = match (before.trim(), unit.trim()) {
-        ("", "") => None,
-        (sign, "") | ("", sign) => Some(Sign::whole(sign)?),
-        (before, after) => Some(Sign::whole(&format!("{before} {after}"))?),
-    };
     let amount = match dash.and(after.get(..1)) {
         Some(separator) => Amount::from_text(&format!("{number}{separator}00"))?,
         None => Amount::from_text(number).or_else(|| Amount::from_scientific(number))?,
+    };
+    let sign = match (before.trim(), unit.trim()) {
+        ("", "") => None,
+        (sign, "") | ("", sign) => Some(Sign::whole(sign)?),
+        (before, after) => Some(Sign::whole(&[before, after].join(" "))?),
     };
     Some(CellPrice { amount, sign, places: if dash.is_some() { 2 } else { places(number) }, unit: None })
 }
