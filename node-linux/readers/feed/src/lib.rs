@@ -1,7 +1,8 @@
 //! Reads the items of a supplier's price list from the bytes of a file. It does no I/O, and accepts any input.
 //!
-//! A file is read several times, so that its rows need no memory: for the headings, for what holds in a whole column,
-//! and for its faults. It is read once more for its items, unless only a few of them have changed.
+//! A list takes several passes: for the headings, for what holds in a whole column, and for its faults. One more gives its
+//! items, unless only a few of them have changed. Workbooks, JSON and XML are slow to parse, so their rows are kept in
+//! memory if they fit. Otherwise each pass reads the file again, and its rows need no memory.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 //!
@@ -10,13 +11,14 @@
 //! - `columns`: finds the headings, and the meaning of each column.
 //! - `rows`: from rows to items.
 //! - `outline`: describes titles, rival prices and the end, for the comparison with the next list.
-//! - `values`, `vocabulary`: parse single cells and headings.
+//! - `values`, `vocabulary`: parse single cells and headings. `memo` spares the parsing of repeated texts.
 //! - `remarks`, `refusal`: the warnings and errors of a report.
 
 mod cell;
 mod check;
 mod columns;
 mod formats;
+mod memo;
 mod outline;
 mod refusal;
 mod remarks;

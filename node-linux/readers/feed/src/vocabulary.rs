@@ -5,7 +5,7 @@ pub(crate) mod hint;
 pub(crate) mod minor_units;
 pub(crate) mod price_heading;
 
-use std::{collections::HashSet, sync::LazyLock};
+use std::{collections::HashSet, sync::OnceLock};
 
 use symphony_model::{
     feed::ColumnRole,
@@ -181,36 +181,64 @@ const NO_PRICE: &str = "onrequest priceonrequest poa na tba tbd call aufanfrage 
                                    callforprice opaanvraag prijsopaanvraag surichiesta arichiesta sobconsulta \
                                    nazapytanie позапросу договорная запитом зазапитом договірна";
 
+/// Most letters of a word in [`NO_PRICE`]. A longer text need not be folded, which is slow unless it is ASCII.
+const NO_PRICE_LETTERS_MAX: usize = 15;
+
+/// The words of some lists, for a question that is asked of each row. [`is_in`] reads its whole list.
+pub(crate) struct WordSet {
+    lists: &'static [&'static str],
+    words: OnceLock<HashSet<&'static str>>,
+}
+
+impl WordSet {
+    /// Returns a set, which is filled at its first use.
+    pub(crate) const fn new(lists: &'static [&'static str]) -> Self {
+        Self { lists, words: OnceLock::new() }
+    }
+
+    pub(crate) fn contains(&self, word: &str) -> bool {
+        self.words.get_or_init(|| self.lists.iter().flat_map(|list| list.split(' ')).collect()).contains(word)
+    }
+}
+
 /// Returns a text in the form of these lists.
 pub(crate) fn compact(text: &str) -> String {
-    fold(text).chars().filter(|char| char.is_alphanumeric() && *char != 'º').collect()
+    let mut folded = fold(text);
+    folded.retain(|char| char.is_alphanumeric() && char != 'º');
+    folded
 }
 
 /// Returns whether a list has a compact text.
 pub(crate) fn is_in(list: &str, text: &str) -> bool {
-    list.split(' ').any(|word| word == text)
+    list.as_bytes().split(|byte| *byte == b' ').any(|word| word == text.as_bytes())
 }
 
 /// Returns whether a text is one of [`TOTALS`].
 pub(crate) fn is_total(text: &str) -> bool {
-    static WORDS: LazyLock<HashSet<&str>> = LazyLock::new(|| TOTALS.split(' ').collect());
-    text.len() < 20 && WORDS.contains(compact(text).as_str())
+    static WORDS: WordSet = WordSet::new(&[TOTALS]);
+    text.len() < 20 && !text.bytes().any(|byte| byte.is_ascii_digit()) && WORDS.contains(&compact(text))
 }
 
 /// Returns whether a text is one of [`NO_PRICE`], or has no letters and digits.
 pub(crate) fn says_no_price(text: &str) -> bool {
-    static WORDS: LazyLock<HashSet<&str>> = LazyLock::new(|| NO_PRICE.split(' ').chain([""]).collect());
-    WORDS.contains(compact(text).as_str())
+    static WORDS: WordSet = WordSet::new(&[NO_PRICE, ""]);
+    text.bytes().filter(u8::is_ascii_alphabetic).count() <= NO_PRICE_LETTERS_MAX && WORDS.contains(&compact(text))
 }
 
 /// Returns whether a word is a unit.
 pub(crate) fn is_unit(word: &str) -> bool {
-    [PIECES, OTHER_UNITS, MEASURES].iter().any(|list| is_in(list, word))
+    static WORDS: WordSet = WordSet::new(&[PIECES, OTHER_UNITS, MEASURES]);
+    WORDS.contains(word)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn every_word_for_no_price_is_recognised() {
+        assert_eq!(NO_PRICE.split(' ').find(|word| !says_no_price(word)), None);
+    }
 
     #[test]
     fn every_word_is_in_the_form_that_is_looked_up() {

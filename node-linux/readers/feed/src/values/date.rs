@@ -1,8 +1,12 @@
 //! Finds the dates in a cell, and compares them with the day on which the list is read. Days are those of UTC.
 
 use std::{
+    collections::BTreeMap,
     ops::RangeInclusive,
-    sync::atomic::{AtomicI64, Ordering},
+    sync::{
+        LazyLock,
+        atomic::{AtomicI64, Ordering},
+    },
 };
 
 use symphony_model::text::fold;
@@ -40,6 +44,19 @@ const MONTHS: [&str; 12] = [
     "nov novem* noviembre listopad* ноя* листоп*",
     "dec decem* dez dezem* dic dicembre diciembre grudnia grudzien дек декабр* грудня грудень",
 ];
+
+/// The patterns of [`MONTHS`] with the numbers of their months, by their first three bytes. Trying all patterns took a
+/// fifth of the time of reading a table with timestamps.
+static MONTHS_BY_START: LazyLock<BTreeMap<[u8; 3], Vec<(&str, u8)>>> = LazyLock::new(|| {
+    let mut months = BTreeMap::<_, Vec<_>>::new();
+    for (patterns, number) in MONTHS.iter().zip(1..) {
+        for pattern in patterns.split(' ') {
+            let start = pattern.as_bytes().first_chunk().copied().unwrap_or_default();
+            months.entry(start).or_default().push((pattern, number));
+        }
+    }
+    months
+});
 
 const SEASONS_AND_WEEKDAYS: &str =
     "spring summer autumn fall winter fruhjahr sommer herbst mon tue wed thu fri sat sun *day *tag mittwoch";
@@ -109,7 +126,7 @@ impl Calendar {
 /// Returns the dates with a day, a month and a year in a text. Times of day are ignored.
 pub(crate) fn find_all(text: &str) -> Vec<WrittenDate> {
     let mut dates = Vec::new();
-    if text.len() > TEXT_SIZE_MAX || !text.contains(|char: char| char.is_ascii_digit()) {
+    if text.len() > TEXT_SIZE_MAX || !text.bytes().any(|byte| byte.is_ascii_digit()) {
         return dates;
     }
 
@@ -140,7 +157,8 @@ pub(crate) fn from_serial(text: &str) -> Option<Date> {
 /// Returns the number of the month that a folded word names.
 pub(crate) fn month_named(word: &str) -> Option<u8> {
     let word = Some(word).filter(|word| word.starts_with(char::is_alphabetic))?;
-    MONTHS.iter().zip(1..).find(|(names, _)| matches_any(word, names)).map(|(_, number)| number)
+    let patterns = MONTHS_BY_START.get(word.as_bytes().first_chunk::<3>()?)?;
+    patterns.iter().find(|(pattern, _)| matches_any(word, pattern)).map(|(_, number)| *number)
 }
 
 /// Returns whether a folded word is a month, a season or a day of the week.
@@ -160,7 +178,7 @@ struct Token<'t> {
 }
 
 fn tokens(text: &str) -> Vec<Token<'_>> {
-    let mut tokens = Vec::new();
+    let mut tokens = Vec::with_capacity(text.len() / 2);
     let mut rest = text;
     while let Some(start) = rest.find(char::is_alphanumeric) {
         let (_, from) = rest.split_at(start);
@@ -177,15 +195,16 @@ fn tokens(text: &str) -> Vec<Token<'_>> {
 
 fn parse([first, second, third]: &[Token<'_>; 3]) -> Option<WrittenDate> {
     let certain = |day: Option<Date>| day.map(|_| WrittenDate { day_first: day, month_first: day });
-    let day_first = date(third.text, second.text, first.text);
-    let month_first = date(third.text, first.text, second.text);
+    let day_first = || date(third.text, second.text, first.text);
+    let month_first = || date(third.text, first.text, second.text);
     if month_named(first.text).or(month_named(second.text)).is_some() {
-        return certain(day_first.or(month_first));
+        return certain(day_first().or_else(month_first));
     }
     match first.next.filter(|_| first.next == second.next)? {
         '-' | '/' | '.' if first.text.len() == 4 => certain(date(first.text, second.text, third.text)),
-        '.' => certain(day_first),
-        '-' | '/' => day_first.or(month_first).map(|_| WrittenDate { day_first, month_first }),
+        '.' => certain(day_first()),
+        '-' | '/' => Some(WrittenDate { day_first: day_first(), month_first: month_first() })
+            .filter(|it| it.meanings().next().is_some()),
         _ => None,
     }
 }
@@ -195,4 +214,20 @@ fn date(year: &str, month: &str, day: &str) -> Option<Date> {
     let year = Some(year.parse::<i32>().ok()? + century).filter(|year| YEARS.contains(year))?;
     let month = Month::try_from(month.parse().ok().or_else(|| month_named(month))?).ok()?;
     Date::from_calendar_date(year, month, day.parse().ok()?).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_pattern_names_its_month() {
+        for (patterns, number) in MONTHS.iter().zip(1..) {
+            for pattern in patterns.split(' ') {
+                for ending in ["", "s"] {
+                    assert_eq!(month_named(&pattern.replace('*', ending)), Some(number), "{pattern}");
+                }
+            }
+        }
+    }
 }

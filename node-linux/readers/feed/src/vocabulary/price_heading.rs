@@ -24,7 +24,10 @@ use std::{collections::HashSet, ops::RangeInclusive, sync::LazyLock};
 use symphony_extract::locale::Sign;
 use symphony_model::text::{Phrases, fold};
 
-use crate::vocabulary::{MEASURES, OTHER_UNITS, PIECES, is_in, is_unit};
+use crate::{
+    memo::Memo,
+    vocabulary::{MEASURES, OTHER_UNITS, PIECES, WordSet, is_in, is_unit},
+};
 
 /// Most words of a heading. A longer text is a sentence.
 const WORDS_MAX: usize = 12;
@@ -377,6 +380,11 @@ impl Scale {
 /// Reads the unit of a price, such as "100", "per 100 pcs" or "m", as a number of pieces. Returns none if it is no
 /// unit.
 pub(crate) fn pieces_of_unit(text: &str) -> Option<u32> {
+    static KNOWN: LazyLock<Memo<Option<u32>>> = LazyLock::new(Memo::default);
+    KNOWN.get(text, || parse_unit(text))
+}
+
+fn parse_unit(text: &str) -> Option<u32> {
     let words = words(text);
     let words: Vec<_> = words.iter().map(String::as_str).skip_while(|word| is_in(PER, word)).collect();
     let is_word = |word: &&str| word.chars().next().is_some_and(char::is_alphabetic);
@@ -392,12 +400,17 @@ pub(crate) fn pieces_of_unit(text: &str) -> Option<u32> {
 
 /// Returns whether a word can start what follows the amount of a price, as in "1.20 per m" or "1.20 net".
 pub(crate) fn starts_suffix(word: &str) -> bool {
-    let word = fold(word.trim_matches(['(', ')', '.']));
-    [PER, NET, GROSS, WITH, WITHOUT, "each ea"].iter().any(|list| is_in(list, &word))
+    static WORDS: WordSet = WordSet::new(&[PER, NET, GROSS, WITH, WITHOUT, "each ea"]);
+    WORDS.contains(&fold(word.trim_matches(['(', ')', '.'])))
 }
 
 /// Reads what follows the amount of a price as a number of pieces. Returns none if it has an unknown word.
 pub(crate) fn pieces_of_suffix(suffix: &str) -> Option<u32> {
+    static KNOWN: LazyLock<Memo<Option<u32>>> = LazyLock::new(Memo::default);
+    KNOWN.get(suffix, || parse_suffix(suffix))
+}
+
+fn parse_suffix(suffix: &str) -> Option<u32> {
     // A suffix is a unit and then words about tax, as in "per 100 pcs excl. 19 % VAT". Either part may be missing.
     let words = words(suffix);
     let is_about_tax = |word: &&String| [NET, GROSS, WITH, WITHOUT, TAX].iter().any(|list| is_in(list, word));
