@@ -14,12 +14,13 @@ use super::{
     shifted_cells::Shapes,
 };
 use crate::{
-    cell::{Cell, Row},
+    cell::Row,
     formats::table::{Table, View},
+    memo::Memo,
     refusal::Refusal,
     values::{
         currency, date,
-        price::{amount_of, has_digit, is_withheld},
+        price::{ParsedCell, has_digit},
     },
     vocabulary::is_total,
 };
@@ -96,6 +97,7 @@ impl Sample {
             ..Self::default()
         };
         let mut seen = HashSet::new();
+        let currencies = Memo::default();
         let mut left = SAMPLE_ROWS_MAX.min(row_limit);
         lines::visit(table, view, headings, |line| {
             let row = line.row;
@@ -110,7 +112,7 @@ impl Sample {
                 && (prices.is_empty() || is_uncomputed || headings.has_price(row))
                 && seen.insert(hash(row.filled().map(|(column, cell)| (column, &cell.text))))
             {
-                sample.add(row, headings);
+                sample.add(row, headings, &currencies);
             }
             left = left.saturating_sub(1);
             if left > 0 { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
@@ -140,25 +142,26 @@ impl Sample {
         self.amounts.clear();
     }
 
-    fn add(&mut self, row: &Row, headings: &Headings) {
-        self.shapes.add(row, headings);
+    /// Adds a row. `currencies` remembers which texts name a currency.
+    fn add(&mut self, row: &Row, headings: &Headings, currencies: &Memo<bool>) {
+        let cells: Vec<_> = row.cells.iter().map(ParsedCell::new).collect();
+        self.shapes.add(row, &cells, headings);
         // A row that lacks a cell says nothing about the columns, unless many rows end early.
         if row.width > 0 && row.width < headings.row.cells.len() && self.shapes.is_short_row_rare() {
             return;
         }
         self.rows += 1;
         self.counts.resize(self.counts.len().max(row.cells.len()), Counts::default());
-        for (counts, cell) in self.counts.iter_mut().zip(&row.cells).filter(|(_, cell)| !cell.text.is_empty()) {
-            counts.add(cell);
+        for (counts, parsed) in self.counts.iter_mut().zip(&cells).filter(|(_, it)| !it.cell.text.is_empty()) {
+            counts.add(parsed, currencies);
         }
 
         for (column, hashes) in &mut self.hashes {
-            hashes.push(
-                row.cell(*column).filter(|cell| !is_withheld(cell) && cell.text != "0").map(|cell| hash([&cell.text])),
-            );
+            let label = cells.get(*column).filter(|it| !it.is_withheld && it.cell.text != "0");
+            hashes.push(label.map(|it| hash([&it.cell.text])));
         }
         for (column, amounts) in &mut self.amounts {
-            let amount = row.cell(*column).filter(|cell| !cell.is_struck).and_then(amount_of);
+            let amount = cells.get(*column).filter(|it| !it.cell.is_struck).and_then(|it| it.price.as_ref());
             amounts.push(amount.map(|it| it.amount.approximate()).filter(|it| *it > 0.0));
         }
     }
@@ -170,15 +173,16 @@ impl Counts {
         (self.amounts > self.zeros && 2 * self.amounts >= self.filled) || self.uncomputed > 0
     }
 
-    fn add(&mut self, cell: &Cell) {
+    fn add(&mut self, ParsedCell { cell, price, is_withheld }: &ParsedCell<'_>, currencies: &Memo<bool>) {
+        let has_digit = has_digit(cell);
         self.uncomputed += usize::from(cell.lacks_result);
-        self.currencies += usize::from(currency::named_by(cell).is_some());
-        if cell.text.starts_with('#') || is_withheld(cell) {
+        self.currencies += usize::from(!has_digit && currencies.get(&cell.text, || currency::named_by(cell).is_some()));
+        if cell.text.starts_with('#') || *is_withheld {
             return;
         }
         self.filled += 1;
         self.roman_hundreds += usize::from(cell.text == "C");
-        self.with_digit += usize::from(has_digit(cell));
+        self.with_digit += usize::from(has_digit);
         self.with_space += usize::from(cell.text.contains(' '));
         if self.dates > 0 || self.filled <= DATE_TRIALS_MAX {
             for date in date::in_column(&cell.text) {
@@ -188,7 +192,7 @@ impl Counts {
             }
         }
 
-        let Some(written) = amount_of(cell).filter(|_| !cell.is_struck) else { return };
+        let Some(written) = price.as_ref().filter(|_| !cell.is_struck) else { return };
         let value = written.amount.approximate();
         let may_be_thousands = written.places == 3 && !cell.is_number;
         self.amounts += 1;

@@ -19,7 +19,7 @@ use symphony_model::{
 use super::{headings::Headings, lines::Line};
 use crate::{
     cell::{Cell, Row},
-    values::price::{amount_of, is_withheld},
+    values::price::{ParsedCell, amount_of},
 };
 
 /// Fewest short rows that can be a habit of the exporting program. A single `A3;Vice;45.00` is always an exception.
@@ -71,8 +71,8 @@ impl Shapes {
         Self { has_commas, ..Self::default() }
     }
 
-    /// Adds a row with a price to the sample.
-    pub(crate) fn add(&mut self, row: &Row, headings: &Headings) {
+    /// Adds a row with a price to the sample. `cells` are those of the row.
+    pub(crate) fn add(&mut self, row: &Row, cells: &[ParsedCell<'_>], headings: &Headings) {
         *self.rows_by_width.entry(row.width).or_default() += 1;
         self.add_width(row, headings);
 
@@ -80,21 +80,21 @@ impl Shapes {
         if self.has_commas && prices.iter().any(|column| may_have_split_price(row, *column)) {
             self.split_price_rows.push(row.clone());
         } else {
-            self.add_cells(row, headings);
+            self.add_cells(row, cells, headings);
         }
     }
 
-    fn add_cells(&mut self, row: &Row, headings: &Headings) {
+    fn add_cells(&mut self, row: &Row, cells: &[ParsedCell<'_>], headings: &Headings) {
         let columns = count_columns(headings);
         if row.cells.len() == columns {
             self.full_rows += 1;
-            add_shapes(&mut self.in_full_rows, row, columns);
-            add_shapes(&mut self.in_complete_rows, row, columns);
+            add_shapes(&mut self.in_full_rows, cells, columns);
+            add_shapes(&mut self.in_complete_rows, cells, columns);
         } else if is_shorter_than(row, columns) {
             self.short_rows += 1;
         } else {
             self.padded_rows += 1;
-            add_shapes(&mut self.in_complete_rows, row, columns);
+            add_shapes(&mut self.in_complete_rows, cells, columns);
         }
     }
 
@@ -103,7 +103,9 @@ impl Shapes {
         self.refuses_split_prices = self.has_commas && self.short_rows > 0;
         let split_price_rows = std::mem::take(&mut self.split_price_rows);
         if !self.refuses_split_prices {
-            split_price_rows.iter().for_each(|row| self.add_cells(row, headings));
+            for row in &split_price_rows {
+                self.add_cells(row, &row.cells.iter().map(ParsedCell::new).collect::<Vec<_>>(), headings);
+            }
         }
 
         let commonest = self.rows_by_width.iter().max_by_key(|(width, rows)| (**rows, **width));
@@ -280,10 +282,14 @@ enum Shape {
 }
 
 impl Shape {
-    /// Returns none for a cell that fits any column, such as an empty one or `on request`.
     fn from_cell(cell: &Cell) -> Option<Self> {
-        match amount_of(cell) {
-            None if is_withheld(cell) => None,
+        Self::from_parsed(&ParsedCell::new(cell))
+    }
+
+    /// Returns none for a cell that fits any column, such as an empty one or `on request`.
+    fn from_parsed(ParsedCell { cell, price, is_withheld }: &ParsedCell<'_>) -> Option<Self> {
+        match price {
+            None if *is_withheld => None,
             None => Some(Self::Text),
             Some(written) if written.sign.is_some() => Some(Self::Money),
             Some(written) if written.places == 0 => Some(Self::Whole),
@@ -353,10 +359,10 @@ fn fit(columns: &[ShapeSet], column: usize, shape: Shape) -> Fit {
     }
 }
 
-fn add_shapes(sets: &mut Vec<ShapeSet>, row: &Row, columns: usize) {
+fn add_shapes(sets: &mut Vec<ShapeSet>, cells: &[ParsedCell<'_>], columns: usize) {
     sets.resize(columns, ShapeSet::default());
-    for (set, cell) in sets.iter_mut().zip(&row.cells) {
-        if let Some(shape) = Shape::from_cell(cell) {
+    for (set, cell) in sets.iter_mut().zip(cells) {
+        if let Some(shape) = Shape::from_parsed(cell) {
             set.insert(shape);
         }
     }
