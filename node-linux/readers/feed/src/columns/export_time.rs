@@ -16,8 +16,9 @@ use crate::{
 const ROWS_MIN: usize = 3;
 
 /// Watches the columns in which the first item has a time.
-#[derive(Default)]
 pub(super) struct ExportTimes {
+    /// Whether the list can have such a column that no setting names.
+    is_searched: bool,
     columns: Vec<Candidate>,
     rows: usize,
 }
@@ -38,9 +39,16 @@ enum Moment {
 }
 
 impl ExportTimes {
+    pub(super) fn new(layout: &Layout, settings: &FeedSettings) -> Self {
+        // The time of a measurement is a value, and so is that of a change.
+        let has_offers = layout.price.is_some() && !settings.changes_only;
+        let is_searched = has_offers && !settings.columns.contains_key(&ColumnRole::ExportTime);
+        Self { is_searched, columns: Vec::new(), rows: 0 }
+    }
+
     /// Takes the row of an item.
     pub(super) fn add(&mut self, row: &Row, calendar: &Calendar) {
-        if self.rows == 0 {
+        if self.is_searched && self.rows == 0 {
             for (column, cell) in row.filled() {
                 let moment = Moment::parse(&cell.text, calendar);
                 self.columns.extend(moment.map(|moment| Candidate {
@@ -73,8 +81,7 @@ impl ExportTimes {
         if settings.columns.contains_key(&ColumnRole::ExportTime) {
             return layout.headings.candidates.for_role(ColumnRole::ExportTime).to_vec();
         }
-        // The time of a measurement is a value, and so is that of a change.
-        if layout.price.is_none() || settings.changes_only || self.rows < ROWS_MIN {
+        if self.rows < ROWS_MIN {
             return Vec::new();
         }
 

@@ -6,7 +6,10 @@
 mod number_columns;
 pub(crate) mod skipped_rows;
 
-use std::{collections::BTreeMap, ops::ControlFlow};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::ControlFlow,
+};
 
 use symphony_extract::locale::Sign;
 use symphony_model::{
@@ -33,8 +36,9 @@ use super::{
     stock_choice,
 };
 use crate::{
-    cell::{Cell, Row},
+    cell::{COLUMNS_MAX, Cell, Row},
     formats::table::{Table, View},
+    memo::Memo,
     outline::terms::Terms,
     refusal::{Refusal, excerpt},
     remarks::Remarks,
@@ -42,7 +46,7 @@ use crate::{
         date::Calendar,
         number::SurveyedColumn,
         price::{PriceColumn, PriceStatistics, amount_of},
-        stock,
+        stock::{self, ParsedStock},
     },
     vocabulary::price_heading::{PriceHeading, currency_of_sentence},
 };
@@ -60,6 +64,8 @@ pub(crate) struct Layout {
     pub(crate) roles: Roles,
     /// The names of the fields of the other columns.
     pub(crate) others: BTreeMap<usize, String>,
+    /// The same in the order of the names, which is that of an item's fields.
+    pub(crate) others_by_name: BTreeSet<(String, usize)>,
     /// The same with their headings, and with the columns that are left out.
     fields: Vec<HeadingField>,
     pub(crate) key: Key,
@@ -79,6 +85,8 @@ pub(crate) struct Layout {
     /// See [`ListReading::confirmed_currency`].
     confirmed_currency: Option<String>,
     pub(crate) calendar: Calendar,
+    /// What the texts in the columns of the stock say.
+    pub(crate) stocks: Memo<ParsedStock>,
     /// Whether a row has several blocks side by side.
     pub(crate) has_blocks: bool,
     /// Most cells that a row of a text file may have.
@@ -145,10 +153,12 @@ impl Layout {
             surveyed: BTreeMap::new(),
             numbers: NumberColumns::default(),
             others: BTreeMap::new(),
+            others_by_name: BTreeSet::new(),
             fields: Vec::new(),
             possible_currencies: possible_currencies.unwrap_or_default(),
             dates,
             calendar: Calendar::new(now_ms),
+            stocks: Memo::default(),
             export_times: Vec::new(),
             terms: Terms::from_titles(first_rows, &headings, view),
             confirmed_currency: None,
@@ -164,6 +174,7 @@ impl Layout {
         layout.check_ignored(settings, remarks)?;
         let numbers = layout.read_columns(table, view, context, row_limit, remarks)?;
         layout.others.retain(|column, _| block_len.is_none_or(|len| *column < len));
+        layout.others_by_name = layout.others.iter().map(|(column, name)| (name.clone(), *column)).collect();
         layout.surveyed = numbers.finish(&layout, context, remarks);
         Ok(layout)
     }
@@ -266,17 +277,16 @@ impl Layout {
         if let Some(price) = &self.price {
             terms.add_heading(self.headings.text(price.column));
         }
-        let mut export_times = ExportTimes::default();
+        let mut export_times = ExportTimes::new(self, settings);
         let mut last_row = 0;
         let mut statistics = PriceStatistics::default();
-        let mut numbers = NumberSurvey::default();
+        let mut numbers = NumberSurvey::new(self, settings);
         let mut lines = 0;
         let mut footer = None;
         let mut has_prices = false;
         let headings = &self.headings;
         let mut note_sign = None;
-        let mut used: BTreeMap<usize, &str> =
-            headings.row.filled().map(|(column, cell)| (column, &*cell.text)).collect();
+        let mut is_filled = [false; COLUMNS_MAX];
         let len = if headings.parts.is_empty() { self.width_max } else { headings.row.width };
         lines::visit(table, view, headings, |line| {
             let row = line.row;
@@ -295,8 +305,9 @@ impl Layout {
                         has_prices = true;
                     }
                 }
-                for (column, _) in row.filled().filter(|(column, _)| row.width == 0 || *column < len) {
-                    used.entry(column).or_default();
+                let cells = row.cells.iter().take(if row.width == 0 { COLUMNS_MAX } else { len });
+                for (is_filled, cell) in is_filled.iter_mut().zip(cells) {
+                    *is_filled |= !cell.text.is_empty();
                 }
             }
             lines += 1;
@@ -320,7 +331,11 @@ impl Layout {
         let overruling = stated.filter(|_| was_confirmed && is_stated == Some(false));
         let set_sign = overruling.or(currency.map(Sign::from_currency));
         let signs = [heading_sign, set_sign, headings.title_sign, note_sign];
-        self.remove_columns_with_roles(&mut used, settings);
+        let filled = is_filled.into_iter().enumerate().filter(|(_, is_filled)| *is_filled);
+        let mut used: BTreeMap<usize, &str> = filled.map(|(column, _)| (column, "")).collect();
+        used.extend(headings.row.filled().map(|(column, cell)| (column, &*cell.text)));
+        let taken = self.columns_without_text(settings);
+        used.retain(|column, _| !taken.contains(column));
         // The second "Note" stays `note_2` when the first is left out.
         used.extend(headings.ignored.iter().map(|(column, heading)| (*column, heading.as_str())));
         let fields = field_names::choose(&used, &self.roles, memory);
@@ -343,8 +358,9 @@ impl Layout {
         Ok(numbers)
     }
 
-    /// Removes the columns that have a role from `used`. The rest become text fields.
-    fn remove_columns_with_roles(&self, used: &mut BTreeMap<usize, &str>, settings: &FeedSettings) {
+    /// Returns the columns that only serve their role. The others become text fields.
+    fn columns_without_text(&self, settings: &FeedSettings) -> Vec<usize> {
+        let mut columns = Vec::new();
         let headings = &self.headings;
         let released = released_headings::released_columns(&headings.row, settings);
         for (role, column) in &self.roles {
@@ -363,8 +379,9 @@ impl Layout {
             // A manufacturer's number that is the key also stays under its heading, by which products are matched.
             let is_mpn = *role == ColumnRole::Sku && !key::is_article_number(headings, *column);
             if !is_mpn && !stays_text {
-                used.remove(column);
+                columns.push(*column);
             }
         }
+        columns
     }
 }

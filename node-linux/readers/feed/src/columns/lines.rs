@@ -179,7 +179,8 @@ fn with_cells(row: &Row, mut cells: Vec<Cell>) -> Row {
     other
 }
 
-/// Fills the labels of a variant from the last `product`, or makes the row that product.
+/// Fills the labels of a variant from the last `product`, or makes the row that product. That keeps only the cells
+/// that a variant may take.
 fn inherit(row: &mut Cow<'_, Row>, product: &mut Row, headings: &Headings) {
     let Headings { candidates, variants, group, key, .. } = headings;
     if row.is_record || (variants.is_empty() && group.is_none()) {
@@ -189,19 +190,21 @@ fn inherit(row: &mut Cow<'_, Row>, product: &mut Row, headings: &Headings) {
     let names = candidates.for_role(ColumnRole::Name);
     let set = key.first().filter(|column| !variants.contains(column));
     let labels = || candidates.for_role(ColumnRole::Sku).iter().chain(names).chain(set).chain(group).copied();
+    let details = || candidates.for_role(ColumnRole::Url).iter().chain(candidates.for_role(ColumnRole::Currency));
+    let passed_on = || labels().chain(details().copied());
     let has = |column: usize| row.cell(column).is_some();
     let in_group = |column| row.cell(column).zip(product.cell(column)).is_some_and(|(own, its)| own.text == its.text);
     let inherited: Vec<_> = if group.is_some_and(in_group) {
         names.iter().take(1).copied().collect()
     } else if labels().any(has) {
-        product.clone_from(row);
+        product.cells.clear();
+        for column in passed_on() {
+            // The row has these cells, so they are within the limits.
+            let _ = product.set(column, row.cell(column).cloned().unwrap_or_default());
+        }
         return;
     } else if headings.empty_key_cells == EmptyKeyCells::Inherited && variants.iter().copied().any(has) {
-        labels()
-            .chain(
-                candidates.for_role(ColumnRole::Url).iter().chain(candidates.for_role(ColumnRole::Currency)).copied(),
-            )
-            .collect()
+        passed_on().collect()
     } else {
         return;
     };

@@ -2,7 +2,7 @@
 //!
 //! An article can be fingerprinted without copying its texts. Only changed articles become owned items.
 
-use std::{borrow::Cow, collections::BTreeMap};
+use std::borrow::Cow;
 
 use serde_json::{Value, json};
 use symphony_model::item::{Fingerprint, Item, Money};
@@ -15,14 +15,36 @@ pub(crate) struct Article<'r> {
     pub(crate) id: ItemId,
     pub(crate) title: &'r str,
     pub(crate) url: &'r str,
-    pub(crate) fields: BTreeMap<&'r str, Field<'r>>,
+    pub(crate) fields: Fields<'r>,
 }
+
+/// The fields of an item, in the order of their names.
+pub(crate) struct Fields<'r>(Vec<(&'r str, Field<'r>)>);
 
 /// The value of a field.
 pub(crate) enum Field<'r> {
     Text(Cow<'r, str>),
     Money(Money),
     Other(Value),
+}
+
+impl<'r> Fields<'r> {
+    pub(crate) fn with_capacity(fields: usize) -> Self {
+        Self(Vec::with_capacity(fields))
+    }
+
+    /// Adds or replaces a field. It seeks the place from the end, so fields that come in order take one comparison each.
+    pub(crate) fn insert(&mut self, name: &'r str, field: Field<'r>) {
+        let place = self.0.iter().rposition(|(other, _)| *other <= name);
+        match place.and_then(|place| self.0.get_mut(place)) {
+            Some((other, known)) if *other == name => *known = field,
+            _ => self.0.insert(place.map_or(0, |place| place + 1), (name, field)),
+        }
+    }
+
+    fn get(&self, name: &str) -> Option<&Field<'r>> {
+        self.0.iter().find(|(own, _)| *own == name).map(|(_, field)| field)
+    }
 }
 
 impl Article<'_> {
@@ -32,7 +54,7 @@ impl Article<'_> {
 
     /// Returns the fingerprint of its item, which lacks only the title. See [`Fingerprint::without_values`].
     pub(crate) fn fingerprint(&self, blanked: &[String]) -> Fingerprint {
-        self.fields.iter().fold(Fingerprint::new(self.url), |hash, (name, field)| match field {
+        self.fields.0.iter().fold(Fingerprint::new(self.url), |hash, (name, field)| match field {
             _ if blanked.iter().any(|it| it == name) => hash.text(name, ""),
             Field::Text(text) => hash.text(name, text),
             Field::Money(Money { amount, currency }) => hash.money(name, amount, currency),
@@ -67,7 +89,7 @@ impl Article<'_> {
             Field::Money(money) => json!(money),
             Field::Other(value) => value,
         };
-        let fields = self.fields.into_iter().map(|(name, field)| (name.to_owned(), value(field))).collect();
+        let fields = self.fields.0.into_iter().map(|(name, field)| (name.to_owned(), value(field))).collect();
         let url = self.url.to_owned();
         let title = self.title.to_owned();
         Item { id: hex::encode(self.id), site: feed.to_owned(), url, title, fields, scraped_at_ms: 0 }

@@ -1,7 +1,5 @@
 //! Parses a line into an article, or says why the line is skipped or bad.
 
-use std::collections::BTreeMap;
-
 use serde_json::Value;
 use symphony_extract::product;
 use symphony_model::{
@@ -12,7 +10,7 @@ use symphony_model::{
 use symphony_prices::lists::{EmptyKeyCells, RowProblem};
 
 use super::{
-    article::{Article, Field},
+    article::{Article, Field, Fields},
     long_texts::shortened,
 };
 use crate::{
@@ -333,9 +331,9 @@ impl Layout {
 
     /// Reads a row that is meant as an item.
     pub(crate) fn article<'r>(&'r self, id: ItemId, row: &'r Row) -> Result<(Article<'r>, Vec<Doubt>), CellProblem> {
-        let mut fields = BTreeMap::new();
+        let mut fields = Fields::with_capacity(self.others.len() + self.roles.len() + 2);
         let mut doubts = Vec::new();
-        let mut add = |name, field| drop(fields.insert(name, field));
+        let mut add = |name, field| fields.insert(name, field);
         let mut doubt = |doubt, applies: bool| doubts.extend(applies.then_some(doubt));
         let text = |role| self.cell(row, role).filter(|cell| !cell.lacks_result).map(Cell::shown);
         // Only offers are matched by their numbers. Any other table keeps these cells, whatever they hold.
@@ -390,13 +388,14 @@ impl Layout {
             Err(problem) if self.price.is_none() => return Err(problem),
             read => doubt(Doubt::DamagedStock, read.is_err()),
         }
-        for (column, name) in &self.others {
+        for (name, column) in &self.others_by_name {
             if let Some(cell) = row.cell(*column).filter(|cell| !cell.lacks_result && !long_columns.contains(column)) {
                 let exact = cell.exact.as_deref().cloned().map(Field::Other);
                 add(name, exact.unwrap_or_else(|| Field::Text(cell.shown().into())));
             }
         }
-        doubt(Doubt::Characters, row.cells.iter().any(|cell| cell.text.contains(char::REPLACEMENT_CHARACTER)));
+        let is_garbled = |cell: &Cell| !cell.text.is_ascii() && cell.text.contains(char::REPLACEMENT_CHARACTER);
+        doubt(Doubt::Characters, row.cells.iter().any(is_garbled));
         doubt(Doubt::Hidden, row.is_hidden);
         let key = || self.key.columns_in(row).find_map(|column| Some(row.cell(column)?.shown()));
         let title = name.or_else(key).unwrap_or_default();
@@ -431,12 +430,11 @@ impl Layout {
             let day = || self.serial_day(column, cell).filter(|_| !is_without_price);
             let meant = cell.formatted.as_deref().map(Cell::from_text).or_else(day);
             let cell = meant.as_ref().unwrap_or(cell);
-            let stock::ParsedStock { mut stock, mut detail } = stock::read(cell, separators);
-            let is_offered = stock.map_or_else(|| !date::find_all(&cell.text).is_empty(), |it| it == Stock::InStock);
-            if is_offered && stock::names_later_day(&cell.text, &self.calendar) {
-                stock = Some(Stock::Preorder);
-                detail = Some(cell.text.as_str().into());
-            } else if stock == Some(Stock::InStock) && self.dates.is_available_later(row, &self.calendar) {
+            let read = || stock::read_on(cell, separators, &self.calendar);
+            // A number cell may mean something else than a text with the same digits.
+            let stock::ParsedStock { mut stock, mut detail } =
+                if cell.is_number { read() } else { self.stocks.get(&cell.text, read) };
+            if stock == Some(Stock::InStock) && self.dates.is_available_later(row, &self.calendar) {
                 stock = Some(Stock::Preorder);
             }
             let is_flag = role == ColumnRole::Availability && self.has_flag();

@@ -78,7 +78,7 @@ const LATER: &str = "q1 q2 q3 q4 next nachste* prochain* spring summer autumn fr
                      demain monday tuesday wednesday thursday friday montag dienstag mittwoch donnerstag freitag";
 
 /// What a cell says about the stock.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ParsedStock {
     /// None if the cell leaves the stock open, or is not understood.
     pub(crate) stock: Option<Stock>,
@@ -126,8 +126,18 @@ impl StockBound {
     }
 }
 
+/// Reads a cell like [`read`], but takes goods that come on a later day for a preorder.
+pub(crate) fn read_on(cell: &Cell, separators: DecimalSeparators, calendar: &Calendar) -> ParsedStock {
+    let parsed = read(cell, separators);
+    let is_offered = parsed.stock.map_or_else(|| !date::find_all(&cell.text).is_empty(), |it| it == Stock::InStock);
+    if is_offered && names_later_day(&cell.text, calendar) {
+        return ParsedStock { stock: Some(Stock::Preorder), detail: Some(cell.text.as_str().into()) };
+    }
+    parsed
+}
+
 /// Returns whether a text says that goods are available from a later day. A day without a year counts as a later one.
-pub(crate) fn names_later_day(text: &str, calendar: &Calendar) -> bool {
+fn names_later_day(text: &str, calendar: &Calendar) -> bool {
     // Most cells are a number or one word.
     if !text.contains([' ', '.', '/', '-']) {
         return false;

@@ -9,7 +9,7 @@ use symphony_model::{
 
 use super::{Context, Layout};
 use crate::{
-    cell::Row,
+    cell::{COLUMNS_MAX, Row},
     columns::roles::{self, role_of},
     formats::table::View,
     remarks::Remarks,
@@ -19,9 +19,10 @@ use crate::{
 };
 
 /// The notations in the rows of a list.
-#[derive(Default)]
 pub(super) struct NumberSurvey {
     columns: Vec<NumberStatistics>,
+    /// The columns whose cells are not counted, because they become no field with numbers.
+    skipped: [bool; COLUMNS_MAX],
     /// The cells that become the field of the stock, which two columns may share.
     stock: NumberStatistics,
 }
@@ -46,10 +47,21 @@ impl SeparatorEvidence {
 }
 
 impl NumberSurvey {
+    pub(super) fn new(layout: &Layout, settings: &FeedSettings) -> Self {
+        let named: Vec<_> = settings.number_columns.iter().filter_map(|it| layout.headings.column(it)).collect();
+        let identifiers = layout.identifiers().filter(|column| !named.contains(column));
+        let ignored = layout.headings.ignored.keys().copied();
+        let skipped: Vec<_> = identifiers.chain(ignored).chain(layout.columns_without_text(settings)).collect();
+        let skipped = std::array::from_fn(|column| skipped.contains(&column));
+        Self { columns: Vec::new(), skipped, stock: NumberStatistics::default() }
+    }
+
     pub(super) fn add(&mut self, layout: &Layout, row: &Row) {
         self.columns.resize_with(self.columns.len().max(row.cells.len()), NumberStatistics::default);
-        for (statistics, cell) in self.columns.iter_mut().zip(&row.cells) {
-            statistics.add(cell);
+        for ((statistics, cell), is_skipped) in self.columns.iter_mut().zip(&row.cells).zip(&self.skipped) {
+            if !is_skipped {
+                statistics.add(cell);
+            }
         }
 
         let stock = layout.cell(row, ColumnRole::Stock).or_else(|| layout.cell(row, ColumnRole::Availability));
@@ -80,7 +92,7 @@ impl NumberSurvey {
             let is_set_to_numbers = named.contains(&column);
             surveyed.insert(field.to_owned(), SurveyedColumn { name, heading, is_set_to_numbers, statistics, last });
         };
-        let may_have_numbers = |column: usize| named.contains(&column) || !layout.is_identifier(column);
+        let may_have_numbers = |column: usize| self.skipped.get(column) != Some(&true);
         for (column, field) in layout.others.iter().filter(|(column, _)| may_have_numbers(**column)) {
             let heading = NumberHeading::from_heading(layout.headings.text(*column));
             add(*column, field, heading, self.columns.get(*column).cloned().unwrap_or_default());
@@ -144,10 +156,10 @@ impl Layout {
         named
     }
 
-    /// Returns whether a column names things. Its `1.10` is no 1.1.
-    fn is_identifier(&self, column: usize) -> bool {
-        self.key.columns().any(|it| it == column)
-            || matches!(role_of(self.headings.text(column)), Some(ColumnRole::Sku | ColumnRole::Gtin))
-            || roles::find_all(&self.headings.row, CODES).any(|it| it == column)
+    /// Returns the columns that name things. Their `1.10` is no 1.1.
+    fn identifiers(&self) -> impl Iterator<Item = usize> {
+        let is_number = |heading: &str| matches!(role_of(heading), Some(ColumnRole::Sku | ColumnRole::Gtin));
+        let numbers = self.headings.row.filled().filter(move |(_, cell)| is_number(&cell.text));
+        self.key.columns().chain(numbers.map(|(column, _)| column)).chain(roles::find_all(&self.headings.row, CODES))
     }
 }
