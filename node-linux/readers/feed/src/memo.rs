@@ -1,6 +1,6 @@
 //! Remembers what a slow function has returned for the texts of a column. Most columns of words have only a few texts.
 //!
-//! A price list with units in its prices, such as `$4.20/kg`, takes three times as long without this.
+//! A price list with units in its prices, such as `$4.20/kg`, takes twice as long without this.
 
 use std::{collections::HashMap, sync::Mutex};
 

@@ -45,14 +45,14 @@ const MONTHS: [&str; 12] = [
     "dec decem* dez dezem* dic dicembre diciembre grudnia grudzien дек декабр* грудня грудень",
 ];
 
-/// The patterns of [`MONTHS`] with the numbers of their months, by their first three bytes. Trying all patterns took a
-/// fifth of the time of reading a table with timestamps.
-static MONTHS_BY_START: LazyLock<BTreeMap<[u8; 3], Vec<(&str, u8)>>> = LazyLock::new(|| {
+/// The patterns of [`MONTHS`] by their first three bytes. Trying all patterns took a fifth of the time of reading a table
+/// with timestamps.
+static MONTHS_BY_START: LazyLock<BTreeMap<[u8; 3], Vec<MonthPattern>>> = LazyLock::new(|| {
     let mut months = BTreeMap::<_, Vec<_>>::new();
     for (patterns, number) in MONTHS.iter().zip(1..) {
         for pattern in patterns.split(' ') {
             let start = pattern.as_bytes().first_chunk().copied().unwrap_or_default();
-            months.entry(start).or_default().push((pattern, number));
+            months.entry(start).or_default().push(MonthPattern { pattern, number });
         }
     }
     months
@@ -158,7 +158,7 @@ pub(crate) fn from_serial(text: &str) -> Option<Date> {
 pub(crate) fn month_named(word: &str) -> Option<u8> {
     let word = Some(word).filter(|word| word.starts_with(char::is_alphabetic))?;
     let patterns = MONTHS_BY_START.get(word.as_bytes().first_chunk::<3>()?)?;
-    patterns.iter().find(|(pattern, _)| matches_any(word, pattern)).map(|(_, number)| *number)
+    patterns.iter().find(|month| matches_any(word, month.pattern)).map(|month| month.number)
 }
 
 /// Returns whether a folded word is a month, a season or a day of the week.
@@ -169,6 +169,12 @@ pub(crate) fn is_calendar_word(word: &str) -> bool {
 /// Returns the parts of a folded text, without the endings of "1st" and "2nd".
 pub(crate) fn words_and_numbers(text: &str) -> impl Iterator<Item = &str> {
     tokens(text).into_iter().map(|token| token.text)
+}
+
+/// A pattern of [`MONTHS`], and the number of its month.
+struct MonthPattern {
+    pattern: &'static str,
+    number: u8,
 }
 
 /// A number or a word, and the character after it.
