@@ -39,6 +39,12 @@ pub(crate) fn weight(row: &AnyRow) -> Weight {
     (0..row.len()).map(weigh).sum()
 }
 
+/// Returns the bytes of all texts of a row, as the weight of one that is not parsed.
+pub(crate) fn size(row: &AnyRow) -> Weight {
+    let len = |place| if let Ok(Cell::Text(text)) = cell(row, place) { text.len() } else { 0 };
+    Weight { bytes: (0..row.len()).map(len).sum(), values: 0 }
+}
+
 /// Describes a value that only a change by hand can cause. The first column names its row.
 fn damaged(row: &AnyRow, error: &Error) -> DatabaseError {
     let column = row.columns().first().map_or("", |column| column.name());

@@ -70,12 +70,23 @@ impl Session {
         values: Values,
         max: Weight,
     ) -> Result<FirstRows<T>, DatabaseError> {
+        self.read_weighed(statement, values, max, row::weight).await
+    }
+
+    /// Works like [`Session::read_within`], with another scale for the rows.
+    pub(crate) async fn read_weighed<T: DeserializeOwned>(
+        &mut self,
+        statement: impl Into<Cow<'static, str>>,
+        values: Values,
+        max: Weight,
+        weigh: fn(&AnyRow) -> Weight,
+    ) -> Result<FirstRows<T>, DatabaseError> {
         let query = self.query(statement.into(), values);
         let mut count = 0_usize;
         let mut weight = Weight::default();
         let fits = |found: &AnyRow| {
             count += 1;
-            weight += row::weight(found);
+            weight += weigh(found);
             count == 1 || !weight.exceeds(max)
         };
         let answer = self.connection.query_while(query, fits).await?;
