@@ -247,6 +247,7 @@ mod transfer {
     pub(crate) mod backup;
     mod checksum;
     pub(crate) mod copy;
+    mod indexes;
 }
 
 pub use symphony_adapters::sql::{DatabaseError, Lock};
@@ -293,7 +294,7 @@ pub use self::{
     status::DeadCounts,
     store::Store,
     transfer::{
-        backup::{BackupInfo, backup, backup_has_items, prepare_restore},
+        backup::{BackupInfo, RestoreTarget, backup, backup_has_items, prepare_restore},
         copy::copy,
     },
 };

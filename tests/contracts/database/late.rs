@@ -9,7 +9,7 @@ use symphony_model::{
     records::{Incoming, Token},
 };
 use symphony_sim::rng::Rng;
-use symphony_store::Store;
+use symphony_store::{RestoreTarget, Store};
 use symphony_tests::database::Database;
 
 use super::{
@@ -265,7 +265,7 @@ async fn a_backup_has_the_late_records_and_their_ids_are_not_used_again(url: Str
     store_each(&database, &token, &[(25, 1)]).await;
     let (_, lost) = feed(&database, None, true).await.unwrap();
 
-    symphony_store::prepare_restore(&file).await.unwrap();
+    symphony_store::prepare_restore(&file, RestoreTarget::File).await.unwrap();
     let restored = Database::open(&format!("sqlite:{}", file.display())).await.unwrap();
     assert_eq!(history(&restored, json!({})).await, saved);
     let next = super::leader(2, 1);

@@ -50,6 +50,7 @@ pub(crate) fn trials() -> Vec<Trial> {
         accounts::a_search_works_without_standard_conforming_strings,
         backup::a_read_only_account_saves_every_version_of_the_schema,
         backup::damage_that_a_statement_meets_fails_the_health_check,
+        backup::only_a_restore_to_a_file_builds_the_indexes_of_a_backup,
         check::the_check_of_a_new_database_leaves_no_table,
         check::the_check_finds_what_would_refuse_the_start,
         hosts::sockets_and_lists_of_hosts_connect,

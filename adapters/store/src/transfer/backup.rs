@@ -8,9 +8,12 @@ use symphony_adapters::{
     tls::Tls,
 };
 
+use crate::dialect::Dialect;
+use crate::schema::plan::Plan;
 use crate::store::Store;
-use crate::transfer::checksum::{self, Integrity};
+use crate::transfer::checksum::{self, Format, Integrity};
 use crate::transfer::copy::export;
+use crate::transfer::indexes;
 
 /// A backup must not bring back a login that has ended since, nor a link that was used.
 const END_LOGINS: &str = "DELETE FROM credentials WHERE kind IN ('login', 'invitation')";
@@ -31,14 +34,23 @@ pub struct BackupInfo {
     pub has_data: bool,
 }
 
+/// What becomes of a backup after [`prepare_restore`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RestoreTarget {
+    /// The file is used as a database.
+    File,
+    /// Its rows are [copied](crate::copy) to another database, so the file needs no indexes.
+    Copy,
+}
+
 /// Writes the database at `url` as it is at one moment to a file, which must be missing or empty, and checks that file.
 /// The database is only read, and writers go on meanwhile.
 pub async fn backup(url: &str, file: &Path, tls: Option<&Tls>) -> Result<BackupInfo, DatabaseError> {
-    match Connector::new(url, None)? {
-        Connector::Sqlite(source) => write_from_sqlite(&source, file).await?,
-        Connector::Postgres(_) => write_from_postgres(url, file, tls).await?,
-    }
-    on_file(file, checksum::append).await?;
+    let format = match Connector::new(url, None)? {
+        Connector::Sqlite(source) => write_from_sqlite(&source, file).await.map(|()| Format::Complete)?,
+        Connector::Postgres(_) => Box::pin(export(url, &url_of(file), tls)).await?,
+    };
+    on_file(file, move |path| checksum::append(path, format)).await?;
     check(file).await.map_err(|error| match error {
         DatabaseError::Invalid(reason) => {
             DatabaseError::Invalid(format!("nothing is saved, because the copy of the database is unusable: {reason}"))
@@ -51,11 +63,12 @@ pub async fn backup(url: &str, file: &Path, tls: Option<&Tls>) -> Result<BackupI
 ///
 /// # Errors
 /// [`DatabaseError::Invalid`] if it is damaged, or no backup.
-pub async fn prepare_restore(file: &Path) -> Result<BackupInfo, DatabaseError> {
+pub async fn prepare_restore(file: &Path, target: RestoreTarget) -> Result<BackupInfo, DatabaseError> {
     let info = check(file).await?;
     if info.has_checksum {
         on_file(file, checksum::remove).await?;
     }
+    build_indexes(file, target).await?;
 
     let store = Store::open(&url_of(file), None).await?;
     let prepared = async {
@@ -108,13 +121,19 @@ fn has_log(database: &Path) -> io::Result<bool> {
     }))
 }
 
-async fn write_from_postgres(url: &str, file: &Path, tls: Option<&Tls>) -> Result<(), DatabaseError> {
-    Box::pin(export(url, &url_of(file), tls)).await?;
-    // This moves all rows from the log into the file, or fails. Closing the connection would hide a full disk.
-    let (_, mut connection) = Database::connect(&url_of(file), None).await?;
-    let merged = connection.script("PRAGMA journal_mode = DELETE").await;
+/// Builds the indexes that a backup lacks, if its target or its missing migrations need them.
+async fn build_indexes(file: &Path, target: RestoreTarget) -> Result<(), DatabaseError> {
+    let (database, mut connection) = Database::connect(&url_of(file), None).await?;
+    let built = async {
+        let plan = Plan::read(&mut connection, database.connector()).await?;
+        if target == RestoreTarget::Copy && plan.missing.is_empty() {
+            return Ok(());
+        }
+        indexes::build(&mut connection, Dialect::new(database.connector())).await
+    };
+    let built = built.await;
     connection.close().await;
-    Ok(merged.map(drop)?)
+    built
 }
 
 /// Checks the checksum, the pages and the indexes of a backup. Changes nothing.
@@ -148,7 +167,10 @@ fn damaged(reason: &str) -> DatabaseError {
 }
 
 /// Does blocking work on a file in another thread.
-async fn on_file<T: Send + 'static>(file: &Path, work: fn(&Path) -> io::Result<T>) -> Result<T, DatabaseError> {
+async fn on_file<T: Send + 'static>(
+    file: &Path,
+    work: impl FnOnce(&Path) -> io::Result<T> + Send + 'static,
+) -> Result<T, DatabaseError> {
     let path = file.to_owned();
     let done = task::blocking(move || work(&path)).await.flatten();
     done.map_err(|error| DatabaseError::Invalid(format!("{}: {error}", file.display())))

@@ -13,18 +13,36 @@ use std::{
 
 use sha2::{Digest as _, Sha256};
 
-/// The line before the digest.
-const MARKER: &str = "\nsymphony-backup 1 sha256 ";
+/// The length of the line before the digest.
+const MARKER_LEN: usize = Format::Complete.marker().len();
 
 /// The digest in hexadecimal, and the end of the line.
 const DIGEST_LEN: usize = 65;
 
-const LINE_LEN: usize = MARKER.len() + DIGEST_LEN;
+const LINE_LEN: usize = MARKER_LEN + DIGEST_LEN;
 
 /// Where SQLite's header has the size of a page (sqlite.org/fileformat2.html, section 1.3.2).
 const PAGE_SIZE_OFFSET: u64 = 16;
 const PAGE_SIZE_MIN: u64 = 512;
 const PAGE_SIZE_MAX: u64 = 65_536;
+
+/// The formats that this version reads and writes.
+#[derive(Clone, Copy)]
+pub(super) enum Format {
+    /// A database as it is used.
+    Complete,
+    /// A database whose [indexes](super::indexes) are yet to be built.
+    WithoutIndexes,
+}
+
+impl Format {
+    const fn marker(self) -> &'static str {
+        match self {
+            Self::Complete => "\nsymphony-backup 1 sha256 ",
+            Self::WithoutIndexes => "\nsymphony-backup 2 sha256 ",
+        }
+    }
+}
 
 /// What the checksum says about a file.
 #[derive(Debug, PartialEq, Eq)]
@@ -38,9 +56,9 @@ pub(super) enum Integrity {
 }
 
 /// Appends the checksum, and syncs the file.
-pub(super) fn append(path: &Path) -> io::Result<()> {
+pub(super) fn append(path: &Path, format: Format) -> io::Result<()> {
     let mut file = File::options().read(true).append(true).open(path)?;
-    file.write_all(MARKER.as_bytes())?;
+    file.write_all(format.marker().as_bytes())?;
     let digest = digest(&file, file.metadata()?.len())?;
     file.write_all(digest.as_bytes())?;
     file.sync_all()
@@ -62,7 +80,8 @@ pub(super) fn verify(path: &Path) -> io::Result<Integrity> {
     if !line.ends_with(digest(&file, len - DIGEST_LEN as u64)?.as_bytes()) {
         return Ok(Integrity::Damaged);
     }
-    Ok(if line.starts_with(MARKER.as_bytes()) { Integrity::Intact } else { Integrity::Later })
+    let is_known = [Format::Complete, Format::WithoutIndexes].iter().any(|it| line.starts_with(it.marker().as_bytes()));
+    Ok(if is_known { Integrity::Intact } else { Integrity::Later })
 }
 
 /// Removes the checksum from a file that is [`Integrity::Intact`].
@@ -115,7 +134,7 @@ mod tests {
 
     fn backup() -> Vec<u8> {
         let file = file_with(&page());
-        append(file.path()).unwrap();
+        append(file.path(), Format::Complete).unwrap();
         fs::read(file.path()).unwrap()
     }
 
@@ -146,7 +165,7 @@ mod tests {
     #[test]
     fn a_later_format_is_not_called_damaged() {
         let mut later = page();
-        later.extend(MARKER.replace('1', "2").bytes());
+        later.extend(Format::Complete.marker().replace('1', "3").bytes());
         later.extend(format!("{}\n", hex::encode(Sha256::digest(&later))).bytes());
         assert_eq!(integrity(&later), Integrity::Later);
     }

@@ -9,7 +9,7 @@ use std::{
 
 use symphony_adapters::{file, task, unix_time::now_ms};
 use symphony_config::Config;
-use symphony_store::{DatabaseError, backup_has_items};
+use symphony_store::{DatabaseError, RestoreTarget, backup_has_items};
 
 use super::{DataError, at, check_exists, rename_database};
 use crate::{
@@ -94,7 +94,8 @@ pub(super) async fn restore(config: &Config, folder: &Path, file: &Path, replace
         scratch.give_to(owner);
     }
     read_backup(file.to_owned(), copy).await.map_err(at(file))?;
-    let info = symphony_store::prepare_restore(&part).await.map_err(|error| match error {
+    let usage = if target.is_some() { RestoreTarget::File } else { RestoreTarget::Copy };
+    let info = symphony_store::prepare_restore(&part, usage).await.map_err(|error| match error {
         DatabaseError::Invalid(reason) => DataError::Refused(format!("{}: {reason}", file.display())),
         other => other.into(),
     })?;
