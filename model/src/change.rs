@@ -30,7 +30,7 @@ pub use self::{
 };
 use crate::{
     alert::record::ShortFields,
-    item::{Doubt, Item, Money},
+    item::{Doubt, Item, Money, raw::RawMembers},
     stock::Stock,
 };
 
@@ -187,6 +187,24 @@ impl ChangedValues {
             doubts: new.doubts(),
             ..Self::price_and_stock(old, new)
         }
+    }
+
+    /// Reads from stored JSON what a chart needs: the prices, `old_at_ms`, `numbers`, and some `fields`.
+    /// `is_wanted` gets the name of each field, and the JSON of its [`FieldChange`].
+    pub fn parse_excerpt(json: &str, is_wanted: &dyn Fn(&str, &str) -> bool) -> serde_json::Result<Self> {
+        #[derive(Deserialize)]
+        struct Excerpt<'a> {
+            #[serde(default, borrow)]
+            fields: RawMembers<'a>,
+            #[serde(default)]
+            numbers: BTreeMap<String, NumberChange>,
+            price: Option<Money>,
+            old_price: Option<Money>,
+            old_at_ms: Option<i64>,
+        }
+        let Excerpt { fields, numbers, price, old_price, old_at_ms } = serde_json::from_str(json)?;
+        let fields = fields.parse(is_wanted)?;
+        Ok(Self { fields, numbers, price, old_price, old_at_ms, ..Self::default() })
     }
 
     /// Returns whether the title, the address or a field has changed.

@@ -5,6 +5,7 @@ mod fingerprint;
 pub mod json;
 pub mod kind;
 pub mod nested;
+pub mod raw;
 pub mod sent;
 pub mod weight;
 

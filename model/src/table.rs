@@ -1,6 +1,9 @@
 //! Items as the rows of a table, for the scraper's reports and for exports. Text from shops stays text.
 
-use std::collections::BTreeSet;
+use std::{
+    cmp::Ordering,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use serde_json::Value;
 use time::{OffsetDateTime, macros::format_description};
@@ -45,6 +48,7 @@ impl Cell {
     pub fn into_csv(self) -> String {
         match self {
             Self::Empty => String::new(),
+            Self::Text(text) if is_harmless(&text) => text,
             Self::Text(text) => escape_formula(&text),
             Self::Number(number) | Self::Measurement(number) => number,
             Self::Time(at_ms) => {
@@ -73,12 +77,30 @@ impl Cell {
 pub struct FieldColumns {
     /// The name of each field, and whether it holds money.
     fields: Vec<(String, bool)>,
+    /// The same by name. Like the fields of an item, they are sorted, so one pass joins both.
+    places: BTreeMap<String, Place>,
+    /// The number of columns.
+    len: usize,
+}
+
+/// The first column of a field.
+#[derive(Clone, Copy, Debug)]
+struct Place {
+    index: usize,
+    is_money: bool,
 }
 
 impl FieldColumns {
     /// Takes the name of each field, and whether it holds money.
     pub fn new<'a>(fields: impl IntoIterator<Item = (&'a str, bool)>) -> Self {
-        Self { fields: fields.into_iter().map(|(name, is_money)| (name.to_owned(), is_money)).collect() }
+        let fields: Vec<_> = fields.into_iter().map(|(name, is_money)| (name.to_owned(), is_money)).collect();
+        let mut places = BTreeMap::new();
+        let mut len = 0;
+        for &(ref name, is_money) in &fields {
+            places.insert(name.clone(), Place { index: len, is_money });
+            len += 1 + usize::from(is_money);
+        }
+        Self { fields, places, len }
     }
 
     /// Returns the headings of a table with other columns before and after these. A field with the name of another
@@ -99,27 +121,43 @@ impl FieldColumns {
         headings
     }
 
-    /// Returns whether a field has a column.
-    pub fn has(&self, name: &str) -> bool {
-        self.fields.iter().any(|(known, _)| known == name)
+    /// Returns the values of an item that have no column.
+    pub fn others<'a>(&'a self, item: &'a Item) -> impl Iterator<Item = (&'a str, &'a Value)> {
+        let mut place_of = self.place_finder();
+        item.values().filter(move |(name, _)| place_of(name).is_none())
     }
 
     /// Returns the cells of an item. `convert` may return another cell for the name and value of a field.
     pub fn cells(&self, item: &Item, convert: impl Fn(&str, &Value) -> Option<Cell>) -> Vec<Cell> {
-        let mut cells = Vec::new();
-        for (name, is_money) in &self.fields {
-            let value = item.fields.get(name).unwrap_or(&Value::Null);
-            let plain = || convert(name, value).unwrap_or_else(|| Cell::from_value(value));
-            match is_money.then(|| Money::of(value)) {
-                Some(Some(price)) => match value.get("amount").filter(|amount| amount.is_number()) {
-                    Some(number) => cells.extend([Cell::from_value(number), Cell::Text(price.currency)]),
-                    None => cells.extend(Cell::money(Some(&price))),
-                },
-                Some(None) => cells.extend([plain(), Cell::Empty]),
-                None => cells.push(plain()),
+        let mut cells = vec![Cell::Empty; self.len];
+        let mut place_of = self.place_finder();
+        for (name, value) in &item.fields {
+            let Some(Place { index, is_money }) = place_of(name) else { continue };
+            match (is_money.then(|| Money::of(value)).flatten(), cells.get_mut(index..)) {
+                (Some(price), Some([amount, currency, ..])) => {
+                    [*amount, *currency] = match value.get("amount").filter(|amount| amount.is_number()) {
+                        Some(number) => [Cell::from_value(number), Cell::Text(price.currency)],
+                        None => Cell::money(Some(&price)),
+                    };
+                }
+                (_, Some([cell, ..])) => *cell = convert(name, value).unwrap_or_else(|| Cell::from_value(value)),
+                (_, Some([]) | None) => {}
             }
         }
         cells
+    }
+
+    /// Returns a function that finds the places of names, which must come in ascending order. A search for each name took a
+    /// tenth of an export.
+    fn place_finder(&self) -> impl FnMut(&str) -> Option<Place> {
+        let mut places = self.places.iter().peekable();
+        move |name| loop {
+            match places.peek()?.0.as_str().cmp(name) {
+                Ordering::Less => places.next(),
+                Ordering::Equal => return places.next().map(|(_, place)| *place),
+                Ordering::Greater => return None,
+            };
+        }
     }
 }
 
@@ -135,8 +173,15 @@ pub fn as_text(value: &Value) -> String {
 
 /// Returns whether a spreadsheet keeps all digits of a number in the notation of JSON.
 pub fn fits_spreadsheet(number: &str) -> bool {
-    let digits = number.split(['e', 'E']).next().unwrap_or(number).replace(['-', '.'], "");
-    digits.trim_start_matches('0').len() <= DIGITS_MAX
+    let digits =
+        number.bytes().take_while(|byte| !matches!(byte, b'e' | b'E')).filter(|byte| !matches!(byte, b'-' | b'.'));
+    digits.skip_while(|digit| *digit == b'0').count() <= DIGITS_MAX
+}
+
+/// Returns true for most texts that [`escape_formula`] would only copy.
+fn is_harmless(text: &str) -> bool {
+    text.starts_with(|char: char| char.is_ascii_alphanumeric())
+        && !text.bytes().any(|byte| matches!(byte, b';' | ..b' '))
 }
 
 /// Puts an apostrophe before each part of a text that a spreadsheet would read as a formula.
@@ -178,9 +223,10 @@ mod tests {
             ("a;\"=2+2\"", "a;'\"=2+2\""),
             (" =1\t@2\r\n+3; -4", "' =1\t'@2\r\n'+3;' -4"),
             ("＝1", "'＝1"),
+            ("a\n=1", "a\n'=1"),
             ("red; green, 2+2=4;", "red; green, 2+2=4;"),
         ] {
-            assert_eq!(escape_formula(text), expected);
+            assert_eq!(Cell::text(text).into_csv(), expected);
         }
     }
 }

@@ -86,6 +86,7 @@ mod changes {
     pub(crate) mod history;
     mod merge;
     mod packed;
+    pub(crate) mod scan;
     mod stream;
     pub(crate) mod table;
     mod timeline;
@@ -254,7 +255,10 @@ pub use symphony_adapters::sql::{DatabaseError, Lock};
 
 pub use self::{
     alerts::{bundle::Bundle, silence::Sender},
-    changes::table::HistoryScan,
+    changes::{
+        scan::{ChangeScan, RawChange},
+        table::HistoryScan,
+    },
     confirmed::ChangeMark,
     credentials::{CredentialKind, ProgramToken},
     dead_letters::{LetterFilter, LetterReason, NewLetter, StoredLetter},

@@ -229,10 +229,11 @@ pub(super) fn redo(state: &mut Item, values: &ChangedValues) {
 
 fn set_fields(state: &mut Item, values: &ChangedValues, side: fn(&FieldChange) -> Option<serde_json::Value>) {
     for (name, field) in &values.fields {
-        match side(field).filter(|value| !value.is_null()) {
-            Some(value) => state.fields.insert(name.clone(), value),
-            None => state.fields.remove(name),
-        };
+        match (side(field).filter(|value| !value.is_null()), state.fields.get_mut(name)) {
+            (Some(value), Some(present)) => *present = value,
+            (Some(value), None) => drop(state.fields.insert(name.clone(), value)),
+            (None, _) => drop(state.fields.remove(name)),
+        }
     }
 }
 

@@ -25,12 +25,19 @@ pub struct HistorySelection {
 }
 
 /// A change, and the item after it. The item has the time of the change.
-#[derive(Clone, Debug, PartialEq)]
-pub struct HistoryRow {
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct HistoryRow<'a> {
     /// What has happened.
     pub kind: ChangeKind,
     /// The whole state.
-    pub item: Item,
+    pub item: &'a Item,
+}
+
+/// An item on its way back through its changes.
+pub struct PastItem {
+    state: Item,
+    /// The change that has led to `state`.
+    change: Option<Change>,
 }
 
 impl HistorySelection {
@@ -45,13 +52,30 @@ impl HistorySelection {
     }
 }
 
-impl HistoryRow {
-    /// Returns the row of a change, and turns `state` from the item after the change into the item before it.
-    pub fn step_back(state: &mut Item, change: &Change) -> Self {
-        late::redo(state, &change.values);
-        let item = Item { scraped_at_ms: change.at_ms, ..state.clone() };
-        late::undo(state, &change.values);
-        Self { kind: change.kind, item }
+impl PastItem {
+    /// Begins with the present item.
+    pub fn new(state: Item) -> Self {
+        Self { state, change: None }
+    }
+
+    /// Returns the name of the item's site.
+    pub fn site(&self) -> &str {
+        &self.state.site
+    }
+
+    /// Goes back to the state after the next earlier change.
+    pub fn step_back(&mut self, change: Change) {
+        if let Some(later) = &self.change {
+            late::undo(&mut self.state, &later.values);
+        }
+        late::redo(&mut self.state, &change.values);
+        self.state.scraped_at_ms = change.at_ms;
+        self.change = Some(change);
+    }
+
+    /// Returns the row of the last step, if there was one.
+    pub fn row(&self) -> Option<HistoryRow<'_>> {
+        Some(HistoryRow { kind: self.change.as_ref()?.kind, item: &self.state })
     }
 }
 

@@ -47,6 +47,11 @@ impl FeedExport {
         Self { columns, tallies: BTreeMap::new() }
     }
 
+    /// Returns whether [`FeedExport::note`] reads a field.
+    pub fn has_column(&self, field: &str) -> bool {
+        self.columns.0.contains_key(field)
+    }
+
     /// Notes an item of the export. Call this for the items before the first cell is written.
     pub fn note(&mut self, item: &Item) {
         for (field, column) in &self.columns.0 {

@@ -10,7 +10,12 @@ use tokio::{
     process::Command,
 };
 
-use crate::{Node, browser, item, offers::offer, signed};
+use crate::{
+    Node, browser, item,
+    offers::offer,
+    own_items::{entry, post},
+    signed,
+};
 
 async fn table(node: &Node, path: &str) -> Vec<BTreeMap<String, String>> {
     csv::Reader::from_reader(node.html(path).await.as_bytes()).deserialize().map(Result::unwrap).collect()
@@ -49,6 +54,23 @@ async fn text_from_a_shop_stays_text_and_no_field_is_lost() {
     let cells = ["title", "price", "price_currency", "'=x", "field_id", "z195", "other_fields"].map(|name| &row[name]);
     let others = r#"{"z196":196,"z197":197,"z198":198,"z199":199}"#;
     assert_eq!(cells, ["'=2+2", "'=1+1", "'@EUR", "-1.5", r#"{"a":1}"#, "195", others]);
+}
+
+#[tokio::test]
+async fn a_field_that_is_money_only_in_a_later_row_has_a_column_for_the_currency() {
+    let leader = Node::start_leader(1).await;
+    let euros = json!({"amount": "5", "currency": "EUR"});
+    let states = [
+        ("a", 1, json!({"fee": "none", "tip": euros, "lost": 1})),
+        ("a", 2, json!({"fee": "none", "tip": "none"})),
+        ("b", 1, json!({"fee": euros})),
+    ];
+    post(&leader, &states.map(|(id, at_ms, fields)| entry("own", id, at_ms, &fields))).await;
+
+    let items = table(&leader, "/v1/export/items.csv").await;
+    assert!(items.iter().any(|row| row["fee_currency"] == "EUR"));
+    let history = table(&leader, "/v1/export/history.csv?site=own").await;
+    assert_eq!(["tip", "tip_currency", "lost"].map(|name| &history[1][name]), ["5", "EUR", "1"]);
 }
 
 #[tokio::test]

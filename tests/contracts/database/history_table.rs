@@ -41,7 +41,7 @@ async fn scan(database: &Store, selection: Value) -> Vec<Row> {
     let mut rows = Vec::new();
     while let Some(row) = scan.next().await.unwrap() {
         let Item { id, scraped_at_ms, fields, .. } = row.item;
-        rows.push((id, scraped_at_ms, json!(fields)));
+        rows.push((id.clone(), *scraped_at_ms, json!(fields)));
     }
     rows
 }

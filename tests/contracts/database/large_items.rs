@@ -123,7 +123,7 @@ async fn short_pages_and_a_scan_have_each_large_item_once(url: String) {
     let second = store.items(&all, first.next.as_deref(), None).await.unwrap();
     assert_eq!((first.rows.len(), second.rows.len(), &second.next), (3, 2, &None));
 
-    let mut scan = store.scan_items(&all, |_| {}).await.unwrap();
+    let mut scan = store.scan_items(&all).await.unwrap();
     let mut scanned = Vec::new();
     while let Some(batch) = scan.next().await.unwrap() {
         assert!(batch.len() <= 1);

@@ -23,6 +23,7 @@ promises! {
     quick: [
         the_history_is_the_same_in_every_order_of_arrival,
         a_late_record_changes_neither_the_item_nor_the_stream_and_raises_no_alert,
+        a_scan_has_the_rows_of_the_pages,
         a_reader_that_asks_gets_each_late_change_once_and_marked,
         a_record_is_in_the_history_once_after_its_message_id_has_expired,
         a_record_that_an_earlier_release_has_dropped_enters_when_it_is_repeated,
@@ -58,6 +59,23 @@ async fn history(database: &Store, query: Value) -> Vec<Change> {
             return changes;
         }
     }
+}
+
+async fn a_scan_has_the_rows_of_the_pages(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let [even, odd] = [0, 1].map(|first| Vec::from_iter((first..460).step_by(2).map(|at_ms| level(at_ms, at_ms))));
+    for messages in [even, odd] {
+        database.store_items(&token, &messages).await.unwrap();
+    }
+
+    let mut scan = database.scan_changes(ChangeQuery::default()).unwrap();
+    let mut changes = Vec::new();
+    while let Some(batch) = scan.next().await.unwrap() {
+        changes.extend(batch.into_iter().map(|change| change.parse().unwrap()));
+    }
+    changes.reverse();
+    assert_eq!(changes.len(), 460);
+    assert_eq!(changes, history(&database, json!({})).await);
 }
 
 /// Words each change, such as `20 changed 5>6`.

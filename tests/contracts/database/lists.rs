@@ -127,7 +127,7 @@ async fn a_scan_returns_each_item_once_while_items_change(url: String) {
     };
     store(1, &|number| 100 - number).await;
     let selection = ItemSelection { sort: ItemSort::PriceAsc, ..ItemSelection::default() };
-    let mut scan = database.scan_items(&selection, |_| {}).await.unwrap();
+    let mut scan = database.scan_items(&selection).await.unwrap();
     let (mut seen, mut batches) = (Vec::new(), 0);
     while let Some(batch) = scan.next().await.unwrap() {
         seen.extend(ids(&batch));

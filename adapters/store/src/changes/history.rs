@@ -179,7 +179,7 @@ pub(crate) async fn between(
     limit: u32,
     max: Weight,
 ) -> Result<FirstRows<Change>, DatabaseError> {
-    read(session, select(query, first), values(query, after, last, limit)?, max).await
+    read(session, select(query, first), values(query, after, last, limit as usize)?, max).await
 }
 
 /// Returns the statement of [`between`].
@@ -196,7 +196,7 @@ pub(super) fn select(ChangeQuery { site, kind, item, .. }: &ChangeQuery, first: 
 }
 
 /// Returns the parameters of [`between`].
-pub(super) fn values(query: &ChangeQuery, after: i64, last: i64, limit: u32) -> Result<Values, DatabaseError> {
+pub(super) fn values(query: &ChangeQuery, after: i64, last: i64, limit: usize) -> Result<Values, DatabaseError> {
     let site = query.site.as_deref().unwrap_or_default();
     let kind = query.kind.map(ChangeKind::name).unwrap_or_default();
     Values::new(&[&after, &last, &limit, &site, &kind, &query.item.as_deref()])

@@ -9,6 +9,7 @@ use crate::query::session::FirstRows;
 pub(super) fn merge<T, K: Ord>(lists: Vec<FirstRows<T>>, limit: usize, key: impl Fn(&T) -> K) -> FirstRows<T> {
     let unfinished = lists.iter().filter(|list| list.is_cut || list.rows.len() > limit);
     let end = unfinished.filter_map(|list| list.rows.last().map(&key)).min();
+    let len_next = lists.iter().map(|list| list.len_next).min().unwrap_or(limit);
 
     let mut rows: Vec<_> = lists.into_iter().rev().flat_map(|list| list.rows).collect();
     rows.retain(|row| end.as_ref().is_none_or(|end| key(row) <= *end));
@@ -17,5 +18,5 @@ pub(super) fn merge<T, K: Ord>(lists: Vec<FirstRows<T>>, limit: usize, key: impl
 
     let is_cut = end.is_some() || rows.len() > limit;
     rows.truncate(limit);
-    FirstRows { rows, is_cut, len_next: limit }
+    FirstRows { rows, is_cut, len_next }
 }

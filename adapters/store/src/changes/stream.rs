@@ -222,7 +222,7 @@ async fn read(
         lists.push(stream);
 
         if query.late {
-            let values = history::values(query, after, page_end, limit + 1)?;
+            let values = history::values(query, after, page_end, limit as usize + 1)?;
             let mut late = history::read(session, LATE.to_owned(), values, Weight::PAGE_MAX).await?;
             late.rows.iter_mut().for_each(|change| change.values.late = true);
             lists.push(late);

@@ -1,7 +1,7 @@
 //! Reads the history as a table: item after item, and the changes of each from the latest to the first.
 //!
 //! A change holds only differences, so a scan begins with the present item, and undoes one change after the other. It holds
-//! a batch of items and a page of changes, however long the history is.
+//! a batch of items and one of changes, however long the history is.
 
 use std::{
     collections::{BTreeMap, HashMap, VecDeque},
@@ -14,13 +14,14 @@ use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     change::{
         Change, ChangeQuery,
-        table::{HistoryRow, HistorySelection},
+        table::{HistoryRow, HistorySelection, PastItem},
     },
     item::{Item, weight::Weight},
 };
 
-use crate::changes::history;
+use crate::changes::scan::{ChangeScan, RawChange};
 use crate::definitions::names;
+use crate::query::row;
 use crate::query::session::FirstRows;
 use crate::query::value::{self, Values};
 use crate::store::Store;
@@ -31,9 +32,6 @@ const BATCH_LEN_MAX: usize = 200;
 /// Most changes that are read for several items at once.
 const SHARED_LEN_MAX: usize = 2_000;
 
-/// Changes on a page of one item.
-const PAGE_LEN: u32 = 200;
-
 // Each returns up to `$4` items after the id `$1`, with the id of the latest change that they have had.
 const OF_SITE: &str = "
     SELECT id, site, CAST(fields AS TEXT) AS fields, (SELECT last FROM change_ids) AS last_id FROM items
@@ -42,10 +40,11 @@ const OF_ITEM: &str = "
     SELECT id, site, CAST(fields AS TEXT) AS fields, (SELECT last FROM change_ids) AS last_id FROM items
     WHERE id > $1 AND id = $5 AND ($2 = '' OR site IN ($2, $3)) LIMIT $4";
 
-/// Returns for each item with one of the keys `$1` the lowest place in the history that has a time from `$2` on. A time that
-/// was ahead stands among earlier ones, so the first time before a period does not end a walk.
+/// Returns for each item with one of the keys `$1` the lowest place in the history that has a time from `$2` on, and the
+/// number of such rows. A time that was ahead stands among earlier ones, so the first time before a period does not end a
+/// walk.
 const FIRST_PLACES: &str = "
-    SELECT item_id, MIN(place) AS place FROM (
+    SELECT item_id, MIN(place) AS place, COUNT(*) AS len FROM (
         SELECT item_id, id AS place FROM changes_packed
         WHERE item_id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb))) AND at_ms >= $2
         UNION ALL SELECT item_id, place FROM late_changes
@@ -67,21 +66,21 @@ pub struct HistoryScan<'a> {
     selection: HistorySelection,
     period: Range<i64>,
     /// The items that are read already.
-    walks: VecDeque<Walk>,
+    walks: VecDeque<Walk<'a>>,
     /// The id of the last of them; none if no more follow.
     after: Option<String>,
     batch_len: usize,
 }
 
 /// The way back through the changes of one item.
-struct Walk {
-    state: Item,
+struct Walk<'a> {
+    item: PastItem,
     /// The id of the earliest change that is needed.
     first_id: i64,
     /// The changes that are read already, the latest last.
-    changes: Vec<Change>,
-    /// Where the next page of [`Store::history`] begins; none if all changes are read.
-    cursor: Option<String>,
+    changes: Vec<RawChange>,
+    /// The earlier changes; none if all are read.
+    rest: Option<ChangeScan<'a>>,
 }
 
 #[derive(Deserialize)]
@@ -95,6 +94,7 @@ struct ItemRow {
 #[derive(Deserialize)]
 struct PlaceRow {
     place: i64,
+    len: usize,
 }
 
 impl Store {
@@ -115,34 +115,47 @@ impl Store {
 
 impl HistoryScan<'_> {
     /// Returns the next row; none after the last one.
-    pub async fn next(&mut self) -> Result<Option<HistoryRow>, DatabaseError> {
+    pub async fn next(&mut self) -> Result<Option<HistoryRow<'_>>, DatabaseError> {
+        self.step(|change, _| change.parse()).await
+    }
+
+    /// Works like [`HistoryScan::next`], but the row has no title and no URL, and a field follows only its wanted changes.
+    /// `is_wanted` gets the site, and then the same as in [`RawChange::parse_excerpt`].
+    pub async fn next_excerpt(
+        &mut self,
+        is_wanted: impl Fn(&str, &str, &str) -> bool,
+    ) -> Result<Option<HistoryRow<'_>>, DatabaseError> {
+        self.step(|change, site| change.parse_excerpt(|name, json| is_wanted(site, name, json))).await
+    }
+
+    async fn step(
+        &mut self,
+        parse: impl Fn(RawChange, &str) -> Result<Change, DatabaseError>,
+    ) -> Result<Option<HistoryRow<'_>>, DatabaseError> {
         loop {
             let Some(walk) = self.walks.front_mut() else {
                 let Some(after) = self.after.take() else { return Ok(None) };
                 self.read_items(after).await?;
                 continue;
             };
-            match (walk.changes.pop(), walk.cursor.clone()) {
-                (Some(change), _) if change.values.late || change.id >= walk.first_id => {
-                    let row = HistoryRow::step_back(&mut walk.state, &change);
-                    if self.period.contains(&change.at_ms) {
-                        return Ok(Some(row));
+            match (walk.changes.pop(), &mut walk.rest) {
+                (Some(change), _) if change.is_late || change.id >= walk.first_id => {
+                    let is_in_period = self.period.contains(&change.at_ms);
+                    walk.item.step_back(parse(change, walk.item.site())?);
+                    if is_in_period {
+                        return Ok(self.walks.front().and_then(|walk| walk.item.row()));
                     }
                 }
-                (None, Some(cursor)) => {
-                    let item = Some(walk.state.id.clone());
-                    let query =
-                        ChangeQuery { item, cursor: Some(cursor), limit: Some(PAGE_LEN), ..ChangeQuery::default() };
-                    let page = self.store.history(&query).await?;
-                    walk.changes = page.rows.into_iter().rev().collect();
-                    walk.cursor = page.next;
-                }
+                (None, Some(rest)) => match rest.next().await? {
+                    Some(batch) => walk.changes = batch.into_iter().rev().collect(),
+                    None => walk.rest = None,
+                },
                 (Some(_), _) | (None, None) => drop(self.walks.pop_front()),
             }
         }
     }
 
-    /// Reads a batch of items. If their histories are short and have no late records, one more query reads them all.
+    /// Reads a batch of items. One more query reads the histories of those that are short and have no late records.
     async fn read_items(&mut self, after: String) -> Result<(), DatabaseError> {
         let mut session = self.store.session().await?;
         let query = ChangeQuery { site: self.selection.site.clone(), ..ChangeQuery::default() };
@@ -163,26 +176,49 @@ impl HistoryScan<'_> {
         let keys = value::keys(items.rows.iter().map(|row| &row.id))?;
         let firsts: HashMap<String, PlaceRow> =
             session.run(FIRST_PLACES, &[&keys, &self.period.start]).await?.by_key()?;
-        let first_id = firsts.values().map(|first| first.place).min().unwrap_or(i64::MAX);
-        let values = Values::new(&[&keys, &last_id, &first_id, &SHARED_LEN_MAX])?;
-        let mut shared = history::read(&mut session, SHARED.to_owned(), values, Weight::STEP_MAX).await?;
         let with_late: Vec<String> = session.run(WITH_LATE_RECORDS, &[&keys]).await?.column()?;
 
+        let mut by_item: HashMap<&str, Vec<RawChange>> = HashMap::new();
+        let mut shared_len = 0;
+        let mut first_id = i64::MAX;
+        for (id, first) in firsts.iter().filter(|(id, _)| !with_late.contains(id)) {
+            if shared_len + first.len < SHARED_LEN_MAX {
+                shared_len += first.len;
+                first_id = first_id.min(first.place);
+                by_item.insert(id, Vec::new());
+            }
+        }
+        let values = Values::new(&[&value::keys(by_item.keys())?, &last_id, &first_id, &SHARED_LEN_MAX])?;
+        let mut shared: FirstRows<RawChange> =
+            session.read_weighed(SHARED.to_owned(), values, Weight::STEP_MAX, row::size).await?;
+
         let is_whole = !shared.is_cut && shared.rows.len() < SHARED_LEN_MAX;
-        let len_next = if is_whole { 2 * self.batch_len } else { self.batch_len / 2 };
+        let have_fitted = is_whole && firsts.values().map(|first| first.len).sum::<usize>() < SHARED_LEN_MAX;
+        let len_next = if have_fitted { 2 * self.batch_len } else { self.batch_len / 2 };
         self.batch_len = len_next.min(items.len_next).clamp(1, BATCH_LEN_MAX);
 
-        let mut by_item: HashMap<String, Vec<Change>> = HashMap::new();
         shared.rows.sort_unstable_by_key(|change| change.id);
         for change in shared.rows {
-            by_item.entry(change.item_id.clone()).or_default().push(change);
+            if let Some(changes) = by_item.get_mut(change.item_id.as_str()) {
+                changes.push(change);
+            }
         }
         for ItemRow { id, site, fields, .. } in items.rows {
-            let Some(&PlaceRow { place: first_id }) = firsts.get(&id) else { continue };
-            let changes = (is_whole && !with_late.contains(&id)).then(|| by_item.remove(&id).unwrap_or_default());
-            let cursor = changes.is_none().then(|| (last_id + 1).to_string());
+            let Some(&PlaceRow { place: first_id, .. }) = firsts.get(&id) else { continue };
+            let changes = by_item.remove(id.as_str()).filter(|_| is_whole);
+            let query = || ChangeQuery {
+                item: Some(id.clone()),
+                cursor: Some((last_id + 1).to_string()),
+                ..ChangeQuery::default()
+            };
+            let rest = changes.is_none().then(|| self.store.scan_changes(query())).transpose()?;
             let state = Item { id, site, url: String::new(), title: String::new(), fields, scraped_at_ms: 0 };
-            self.walks.push_back(Walk { state, first_id, changes: changes.unwrap_or_default(), cursor });
+            self.walks.push_back(Walk {
+                item: PastItem::new(state),
+                first_id,
+                changes: changes.unwrap_or_default(),
+                rest,
+            });
         }
         Ok(())
     }

@@ -6,20 +6,22 @@
 use std::cmp::Reverse;
 
 use serde::Deserialize;
+use sqlx::any::AnyRow;
 use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
-    change::{Change, ChangeKind, ChangeQuery, ChangedValues},
+    change::{Change, ChangeKind, ChangeQuery},
     item::weight::Weight,
     records::Page,
 };
 
 use crate::changes::history::{self, First};
 use crate::changes::merge::merge;
+use crate::changes::scan::RawChange;
 use crate::changes::stream::parse_cursor;
 use crate::definitions::names;
-use crate::query::cursor;
 use crate::query::session::{FirstRows, Session};
 use crate::query::value::Values;
+use crate::query::{cursor, row};
 use crate::store::Store;
 
 /// Leaves out the changes that have an amendment. With `NOT EXISTS`, PostgreSQL might join the whole tables. With
@@ -41,12 +43,22 @@ const OF_ITEM: &str = "
 
 /// Where a row stands in the history. The fields are the columns of `late_changes`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Position {
+pub(super) struct Position {
     place: i64,
     is_late: bool,
     at_ms: i64,
     arrival: i64,
 }
+
+/// The most that a page holds.
+#[derive(Clone, Copy)]
+pub(super) struct PageLimit {
+    pub(super) len: usize,
+    pub(super) weight: Weight,
+    pub(super) weigh: fn(&AnyRow) -> Weight,
+}
+
+type Entries = FirstRows<(Position, RawChange)>;
 
 #[derive(Deserialize)]
 struct LateRow {
@@ -59,31 +71,42 @@ struct LateRow {
     site: String,
     at_ms: i64,
     stored_at_ms: i64,
-    detail: ChangedValues,
+    detail: String,
 }
 
 impl Store {
     /// Returns a page of the history, the latest first. It has the late records, whatever `query.late` says.
     pub async fn history(&self, query: &ChangeQuery) -> Result<Page<Change>, DatabaseError> {
-        let limit = cursor::limit(query.limit)?;
-        let before = query.cursor.as_deref().map_or(Ok(Position::of_change(i64::MAX)), Position::decode)?;
-        let mut session = self.session().await?;
-        let deleted = history::bounds(&mut session).await?.deleted;
+        let len = cursor::limit(query.limit)? as usize;
+        let before = Position::from_cursor(query.cursor.as_deref())?;
+        let limit = PageLimit { len, weight: Weight::PAGE_MAX, weigh: row::weight };
 
-        let mut lists = Vec::new();
-        for query in names::stored_selections(&mut session, query).await? {
-            // An amendment that is stored between the two reads is in both lists, and the later list counts.
-            let stream = read_stream(&mut session, &query, before, limit).await?;
-            let page_end = stream.rows.get(limit as usize).map(|(position, _)| position.place - 1);
-            // The late records before the oldest change that retention has left have lost their successors.
-            let late = read_late(&mut session, &query, page_end.unwrap_or(deleted), before, limit).await?;
-            lists.extend([stream, late]);
-        }
-
-        let FirstRows { rows, is_cut, .. } = merge(lists, limit as usize, |(position, _)| Reverse(*position));
+        let FirstRows { rows, is_cut, .. } = read(self, query, before, limit).await?;
         let next = rows.last().filter(|_| is_cut).map(|(position, _)| position.encode());
-        Ok(Page { rows: rows.into_iter().map(|(_, change)| change).collect(), next })
+        Ok(Page { rows: rows.into_iter().map(|(_, change)| change.parse()).collect::<Result<_, _>>()?, next })
     }
+}
+
+/// Returns the last rows before a position, the latest first.
+pub(super) async fn read(
+    store: &Store,
+    query: &ChangeQuery,
+    before: Position,
+    limit: PageLimit,
+) -> Result<Entries, DatabaseError> {
+    let mut session = store.session().await?;
+    let deleted = history::bounds(&mut session).await?.deleted;
+
+    let mut lists = Vec::new();
+    for query in names::stored_selections(&mut session, query).await? {
+        // An amendment that is stored between the two reads is in both lists, and the later list counts.
+        let stream = read_stream(&mut session, &query, before, limit).await?;
+        let page_end = stream.rows.get(limit.len).map(|(position, _)| position.place - 1);
+        // The late records before the oldest change that retention has left have lost their successors.
+        let late = read_late(&mut session, &query, page_end.unwrap_or(deleted), before, limit).await?;
+        lists.extend([stream, late]);
+    }
+    Ok(merge(lists, limit.len, |(position, _)| Reverse(*position)))
 }
 
 impl Position {
@@ -98,7 +121,9 @@ impl Position {
         if is_late { format!("{place}.{at_ms}.{arrival}") } else { place.to_string() }
     }
 
-    fn decode(cursor: &str) -> Result<Self, DatabaseError> {
+    /// Reads the result of [`Position::encode`]. Without a cursor, the history begins at its latest row.
+    pub(super) fn from_cursor(cursor: Option<&str>) -> Result<Self, DatabaseError> {
+        let Some(cursor) = cursor else { return Ok(Self::of_change(i64::MAX)) };
         let Some((place, (at_ms, arrival))) =
             cursor.split_once('.').and_then(|(id, rest)| Some((id, rest.split_once('.')?)))
         else {
@@ -117,12 +142,13 @@ async fn read_stream(
     session: &mut Session,
     query: &ChangeQuery,
     before: Position,
-    limit: u32,
-) -> Result<FirstRows<(Position, Change)>, DatabaseError> {
+    limit: PageLimit,
+) -> Result<Entries, DatabaseError> {
     let last = if before.is_late { before.place } else { before.place.saturating_sub(1) };
     let select = history::select(query, First::Latest).replace("/* and */", UNAMENDED);
-    let changes = history::read(session, select, history::values(query, 0, last, limit + 1)?, Weight::PAGE_MAX).await?;
-    Ok(changes.map(|change| (Position::of_change(change.id), change)))
+    let values = history::values(query, 0, last, limit.len + 1)?;
+    let changes = session.read_weighed(select, values, limit.weight, limit.weigh).await?;
+    Ok(changes.map(|change: RawChange| (Position::of_change(change.id), change)))
 }
 
 async fn read_late(
@@ -130,18 +156,17 @@ async fn read_late(
     query: &ChangeQuery,
     after: i64,
     before: Position,
-    limit: u32,
-) -> Result<FirstRows<(Position, Change)>, DatabaseError> {
-    let mut values: Values = history::values(query, after, before.place, limit + 1)?;
+    limit: PageLimit,
+) -> Result<Entries, DatabaseError> {
+    let mut values: Values = history::values(query, after, before.place, limit.len + 1)?;
     for number in [before.is_late.into(), before.at_ms, before.arrival] {
         values.bind(&number)?;
     }
     let select = if query.item.is_some() { OF_ITEM } else { OF_ALL };
-    let rows = session.read_within(select.to_owned(), values, Weight::PAGE_MAX).await?;
+    let rows = session.read_weighed(select.to_owned(), values, limit.weight, limit.weigh).await?;
 
     Ok(rows.map(|LateRow { place, is_late, arrival, id, kind, item_id, site, at_ms, stored_at_ms, detail }| {
         let position = if is_late { Position { place, is_late, at_ms, arrival } } else { Position::of_change(place) };
-        let values = ChangedValues { late: is_late, ..detail };
-        (position, Change { id, kind, item_id, site, at_ms, stored_at_ms, values })
+        (position, RawChange { id, kind, item_id, site, at_ms, stored_at_ms, detail, is_late })
     }))
 }

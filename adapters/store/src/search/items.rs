@@ -15,7 +15,7 @@ use crate::query::cursor;
 use crate::query::value::Values;
 use crate::search::list::ItemList;
 use crate::search::order::Order;
-use crate::search::row;
+use crate::search::row::{self, ListedRow};
 use crate::search::scan;
 use crate::store::Store;
 
@@ -33,7 +33,7 @@ impl Store {
         let limit = cursor::limit(limit)?;
         let list = ItemList::new(self, &names::present_selection(self, selection).await?)?;
         let after = cursor.map(|cursor| list.order.decode(cursor)).transpose()?;
-        let found = list.page(after.as_ref(), limit as usize, Weight::PAGE_MAX).await?;
+        let found = list.page::<ListedRow>(after.as_ref(), limit as usize, Weight::PAGE_MAX).await?;
         let rows = found.rows.into_iter().map(|(item, _)| item).collect();
         Ok(Page { rows, next: found.next.map(|next| list.order.encode(&next)) })
     }

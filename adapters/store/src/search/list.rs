@@ -14,17 +14,14 @@
 use std::collections::BTreeSet;
 
 use symphony_adapters::sql::DatabaseError;
-use symphony_model::{
-    item::weight::Weight,
-    listing::{ItemSelection, ListedItem},
-};
+use symphony_model::{item::weight::Weight, listing::ItemSelection};
 
 use crate::query::session::{FirstRows, Session};
 use crate::query::value::{self, Values};
 use crate::search::filter::Filter;
 use crate::search::lookup::{HAS_ID, Lookup};
 use crate::search::order::{Order, Position};
-use crate::search::row::{self, ListedRow};
+use crate::search::row::ItemRow;
 use crate::sites::listed;
 use crate::store::Store;
 
@@ -53,8 +50,8 @@ pub(crate) struct ItemList<'a> {
 }
 
 /// Items with their positions in [`ItemList::sort`].
-pub(crate) struct Found {
-    pub(crate) rows: Vec<(ListedItem, Position)>,
+pub(crate) struct Found<T> {
+    pub(crate) rows: Vec<(T, Position)>,
     /// The position in [`ItemList::order`] after which the list continues.
     pub(crate) next: Option<Position>,
     /// See [`FirstRows::len_next`].
@@ -84,32 +81,32 @@ impl<'a> ItemList<'a> {
     }
 
     /// Returns up to `limit` items after a position, as many as fit into the weight `max`.
-    pub(crate) async fn page(
+    pub(crate) async fn page<R: ItemRow>(
         &self,
         after: Option<&Position>,
         limit: usize,
         max: Weight,
-    ) -> Result<Found, DatabaseError> {
+    ) -> Result<Found<R::Item>, DatabaseError> {
         let request = Request { after, limit, max };
         let Some(lookup) = Lookup::new(&self.filter) else {
-            return self.in_order(&mut self.store.session().await?, request).await;
+            return self.in_order::<R>(&mut self.store.session().await?, request).await;
         };
 
         let mut session = self.store.snapshot().await?;
-        let found = Box::pin(self.search(&mut session, lookup, request)).await?;
+        let found = Box::pin(self.search::<R>(&mut session, lookup, request)).await?;
         session.connection.end("COMMIT").await.map(|()| found)
     }
 
-    async fn search(
+    async fn search<R: ItemRow>(
         &self,
         session: &mut Session,
         mut lookup: Lookup<'_>,
         request: Request<'_>,
-    ) -> Result<Found, DatabaseError> {
+    ) -> Result<Found<R::Item>, DatabaseError> {
         // With many candidates, a window usually fills the page. If it does not, few of them may be matches.
         let mut short_page = None;
         if lookup.begin(session).await? {
-            let found = self.in_order(session, request).await?;
+            let found = self.in_order::<R>(session, request).await?;
             if found.rows.len() == request.limit || found.next.is_none() {
                 return Ok(found);
             }
@@ -117,19 +114,19 @@ impl<'a> ItemList<'a> {
         }
 
         match (lookup.finish(session).await?, short_page) {
-            (Some(matches), _) => self.among(session, &matches, request).await,
+            (Some(matches), _) => self.among::<R>(session, &matches, request).await,
             (None, Some(found)) => Ok(found),
-            (None, None) => self.in_order(session, request).await,
+            (None, None) => self.in_order::<R>(session, request).await,
         }
     }
 
     /// Returns a page of the items with these ids, which have the words and the field of the filter.
-    async fn among(
+    async fn among<R: ItemRow>(
         &self,
         session: &mut Session,
         ids: &BTreeSet<String>,
         request: Request<'_>,
-    ) -> Result<Found, DatabaseError> {
+    ) -> Result<Found<R::Item>, DatabaseError> {
         let mut values = Values::new(&[&value::keys(ids.iter())?])?;
         let mut others = self.scope(&mut values)?;
         others.extend(request.after.map(|after| self.order.is_after(&mut values, after)).transpose()?);
@@ -138,11 +135,11 @@ impl<'a> ItemList<'a> {
         conditions.push(HAS_ID.to_owned());
 
         let keys = format!("SELECT {} FROM items {}", self.order.columns(), all_of(&conditions));
-        self.read_first(session, &keys, values, request).await
+        self.read_first::<R>(session, &keys, values, request).await
     }
 
     /// Returns a page along the indexes of the order. A search reads only one window of each range.
-    async fn in_order(&self, session: &mut Session, request: Request<'_>) -> Result<Found, DatabaseError> {
+    async fn in_order<R: ItemRow>(&self, session: &mut Session, request: Request<'_>) -> Result<Found<R::Item>, DatabaseError> {
         let Request { after, limit, .. } = request;
         let ranges = self.ranges(session).await?;
         if ranges.sites.as_ref().is_some_and(Vec::is_empty) {
@@ -163,7 +160,7 @@ impl<'a> ItemList<'a> {
                 all_of(conditions)
             ),
         })?;
-        let mut found = self.read_first(session, &keys, values, request).await?;
+        let mut found = self.read_first::<R>(session, &keys, values, request).await?;
 
         // Cut the page where the first window ends. A full page from a single range needs no cut, because it lies within
         // its window.
@@ -180,21 +177,21 @@ impl<'a> ItemList<'a> {
     }
 
     /// Reads the first items of those whose columns of the order the query `keys` returns.
-    async fn read_first(
+    async fn read_first<R: ItemRow>(
         &self,
         session: &mut Session,
         keys: &str,
         values: Values,
         Request { limit, max, .. }: Request<'_>,
-    ) -> Result<Found, DatabaseError> {
-        let select = row::select(self.sort);
+    ) -> Result<Found<R::Item>, DatabaseError> {
+        let select = R::select(self.sort);
         let by = self.order.by();
         let first = format!("SELECT id FROM ({keys}) AS candidates {by} LIMIT {limit} + 1");
-        let FirstRows::<ListedRow> { rows, is_cut, len_next } =
-            session.read_within(format!("{select} WHERE id IN ({first}) {by}"), values, max).await?;
+        let FirstRows::<R> { rows, is_cut, len_next } =
+            session.read_weighed(format!("{select} WHERE id IN ({first}) {by}"), values, max, R::WEIGH).await?;
 
         let has_more = is_cut || rows.len() > limit;
-        let rows: Vec<_> = rows.into_iter().take(limit).map(row::read).collect::<Result<_, _>>()?;
+        let rows: Vec<_> = rows.into_iter().take(limit).map(R::read).collect::<Result<_, _>>()?;
         let next = rows.last().filter(|_| has_more).map(|(_, position)| position.clone());
         Ok(Found { rows, next, len_next })
     }

@@ -8,7 +8,7 @@ use std::collections::{HashMap, VecDeque};
 
 use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
-    item::weight::Weight,
+    item::{raw::RawMembers, weight::Weight},
     listing::{ItemSelection, ListedItem},
 };
 
@@ -17,7 +17,7 @@ use crate::query::session::FirstRows;
 use crate::query::value::{self, Values};
 use crate::search::list::{Found, ItemList};
 use crate::search::order::{Order, Position};
-use crate::search::row::{self, ListedRow};
+use crate::search::row::{self, FieldsRow, ItemRow, ListedRow, RawFields};
 use crate::store::Store;
 
 /// Most items of a list that a scan sorts. It holds their positions in memory.
@@ -26,6 +26,9 @@ const SORTED_MAX: usize = 50_000;
 /// Items in the first batch, and most items in a batch. [`Weight::STEP_MAX`] limits it, too.
 const BATCH_LEN_FIRST: usize = 10;
 const BATCH_LEN_MAX: usize = 1_000;
+
+/// Most items in a batch that looks ahead. They are not parsed.
+const AHEAD_LEN_MAX: usize = 5_000;
 
 /// The items of a list that are not read yet.
 pub struct ItemScan<'a> {
@@ -49,38 +52,60 @@ impl Store {
         Ok(ItemScan { store: self, list, rest: Rest::After(None), batch_len: BATCH_LEN_FIRST })
     }
 
-    /// Begins to read a whole list. `inspect` sees each item of a short list, and the first ones of a long list.
-    ///
-    /// # Errors
-    /// [`DatabaseError::Invalid`] for an invalid filter.
-    pub async fn scan_items(
+    /// Begins to read a whole list. Refuses an invalid filter.
+    pub async fn scan_items(&self, selection: &ItemSelection) -> Result<ItemScan<'_>, DatabaseError> {
+        self.look_ahead::<Position>(selection, |(), _| Ok(())).await
+    }
+
+    /// Works like [`Store::scan_items`]. `inspect` first sees the site and the fields of each item of a short list, and of the
+    /// first ones of a long list.
+    pub async fn survey_items(
         &self,
         selection: &ItemSelection,
-        mut inspect: impl FnMut(&ListedItem),
+        mut inspect: impl FnMut(String, RawMembers<'_>) -> serde_json::Result<()>,
     ) -> Result<ItemScan<'_>, DatabaseError> {
-        let mut scan = self.scan_items_by_id(&names::present_selection(self, selection).await?)?;
+        let inspect = |RawFields { site, json }, Position { id, .. }: &Position| {
+            serde_json::from_str(&json)
+                .and_then(|fields| inspect(site, fields))
+                .map_err(|error| row::damaged(id, &error))
+        };
+        self.look_ahead::<FieldsRow>(selection, inspect).await
+    }
+
+    async fn look_ahead<R: ItemRow>(
+        &self,
+        selection: &ItemSelection,
+        mut inspect: impl FnMut(R::Item, &Position) -> Result<(), DatabaseError>,
+    ) -> Result<ItemScan<'_>, DatabaseError> {
+        let scan = self.scan_items_by_id(&names::present_selection(self, selection).await?)?;
         let mut positions = Vec::new();
-        while let Some(rows) = scan.read().await? {
+        let mut after = None;
+        let mut batch_len = BATCH_LEN_FIRST;
+        loop {
+            let Found { rows, next, len_next } =
+                scan.list.page::<R>(after.as_ref(), batch_len, Weight::STEP_MAX).await?;
             for (item, position) in rows {
-                inspect(&item);
+                inspect(item, &position)?;
                 positions.push(position);
             }
             if positions.len() > SORTED_MAX {
-                return Ok(ItemScan { rest: Rest::After(None), ..scan });
+                return Ok(scan);
             }
+            if next.is_none() {
+                break;
+            }
+            after = next;
+            batch_len = len_next.min(8 * batch_len).clamp(1, AHEAD_LEN_MAX);
         }
+
         positions.sort_unstable_by(|one, other| scan.list.sort.compare(one, other));
-        Ok(ItemScan { rest: Rest::Sorted(positions.into()), batch_len: BATCH_LEN_FIRST, ..scan })
+        Ok(ItemScan { rest: Rest::Sorted(positions.into()), ..scan })
     }
 }
 
 impl ItemScan<'_> {
     /// Returns the next batch, which may be empty; none after the last one.
     pub async fn next(&mut self) -> Result<Option<Vec<ListedItem>>, DatabaseError> {
-        Ok(self.read().await?.map(|rows| rows.into_iter().map(|(item, _)| item).collect()))
-    }
-
-    async fn read(&mut self) -> Result<Option<Vec<(ListedItem, Position)>>, DatabaseError> {
         let (rows, len_next) = match &mut self.rest {
             Rest::Nothing => return Ok(None),
             Rest::Sorted(positions) if positions.is_empty() => return Ok(None),
@@ -97,13 +122,13 @@ impl ItemScan<'_> {
             }
             Rest::After(after) => {
                 let Found { rows, next, len_next } =
-                    self.list.page(after.as_ref(), self.batch_len, Weight::STEP_MAX).await?;
+                    self.list.page::<ListedRow>(after.as_ref(), self.batch_len, Weight::STEP_MAX).await?;
                 self.rest = next.map_or(Rest::Nothing, |next| Rest::After(Some(next)));
                 (rows, len_next)
             }
         };
         self.batch_len = len_next.min(2 * self.batch_len).clamp(1, BATCH_LEN_MAX);
-        Ok(Some(rows))
+        Ok(Some(rows.into_iter().map(|(item, _)| item).collect()))
     }
 }
 

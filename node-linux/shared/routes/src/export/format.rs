@@ -58,24 +58,50 @@ impl ExportFormat {
         self,
         output: &mut dyn Write,
         headings: &[impl AsRef<str>],
-        mut rows: impl Iterator<Item = io::Result<T>>,
+        rows: impl Iterator<Item = io::Result<T>>,
         cells: impl Fn(T) -> Vec<Cell>,
     ) -> io::Result<()> {
-        let headings: Vec<_> = headings.iter().map(AsRef::as_ref).collect();
-        let written = match self {
-            // A workbook that broke off lacks its directory, so no program opens it.
-            Self::Xlsx => return xlsx::write(output, &headings, &mut rows.map(|row| row.map(&cells))),
-            Self::Csv => write_csv(output, &headings, &mut rows.map(|row| row.map(&cells))),
-            Self::Jsonl => rows.try_for_each(|row| {
-                // Writing may wait long for the client. The row is turned into text first and dropped, because its text
-                // takes less memory.
-                let line = serde_json::to_vec(&row?)?;
-                output.write_all(&line)?;
-                output.write_all(b"\n")
-            }),
-        };
-        written.or_else(|error| writeln!(output, "{INCOMPLETE}").and(Err(error)))
+        if self == Self::Jsonl {
+            // Writing may wait long for the client. The row is turned into text first and dropped, because its text takes
+            // less memory.
+            write_lines(output, rows.map(|row| Ok(serde_json::to_vec(&row?)?)))
+        } else {
+            self.write_cells(output, headings, &mut rows.map(|row| row.map(&cells)))
+        }
     }
+
+    /// Writes a workbook in that format, and else CSV.
+    pub(super) fn write_cells(
+        self,
+        output: &mut dyn Write,
+        headings: &[impl AsRef<str>],
+        rows: &mut dyn Iterator<Item = io::Result<Vec<Cell>>>,
+    ) -> io::Result<()> {
+        let headings: Vec<_> = headings.iter().map(AsRef::as_ref).collect();
+        if self == Self::Xlsx {
+            // A workbook that broke off lacks its directory, so no program opens it.
+            xlsx::write(output, &headings, rows)
+        } else {
+            write_csv(output, &headings, rows).or_else(|error| break_off(output, error))
+        }
+    }
+}
+
+/// Writes JSON Lines.
+pub(super) fn write_lines(
+    output: &mut dyn Write,
+    mut lines: impl Iterator<Item = io::Result<Vec<u8>>>,
+) -> io::Result<()> {
+    let written = lines.try_for_each(|line| {
+        output.write_all(&line?)?;
+        output.write_all(b"\n")
+    });
+    written.or_else(|error| break_off(output, error))
+}
+
+/// Marks a text as incomplete, and returns the error.
+fn break_off(output: &mut dyn Write, error: io::Error) -> io::Result<()> {
+    writeln!(output, "{INCOMPLETE}").and(Err(error))
 }
 
 fn write_csv(

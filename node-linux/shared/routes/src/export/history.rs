@@ -12,9 +12,15 @@ use symphony_model::{
     item::Item,
     table::Cell,
 };
-use symphony_store::{DatabaseError, Store};
+use symphony_store::{DatabaseError, HistoryScan, Store};
 
-use super::{ExportFormat, body::Output, item_columns::ItemSurvey, lists::List};
+use super::{
+    ExportFormat,
+    body::{Client, Output},
+    format::write_lines,
+    item_columns::ItemSurvey,
+    lists::List,
+};
 
 /// Most rows that are read twice, to find the columns. The fields that only later rows have are in `other_fields`.
 const SURVEYED_MAX: usize = 50_000;
@@ -31,8 +37,6 @@ struct Line<'a> {
     fields: BTreeMap<&'a str, &'a Value>,
 }
 
-struct Row(HistoryRow);
-
 impl List for HistorySelection {
     const NAME: &str = "history";
 
@@ -48,34 +52,48 @@ impl List for HistorySelection {
             survey.read_feeds(database).await?;
             let mut first = database.scan_history(&self)?;
             for _ in (0..SURVEYED_MAX).take_while(|_| format != ExportFormat::Jsonl) {
-                let Some(row) = first.next().await? else { break };
-                survey.note(&row.item);
+                let Some(row) = first.next_excerpt(|site, name, json| survey.needs_change(site, name, json)).await?
+                else {
+                    break;
+                };
+                survey.note(row.item);
             }
             database.scan_history(&self)
         });
-
-        // A failure is passed on as the first row, so that `format.write` marks the export as incomplete.
-        let (mut scan, failure) = scan.map_or_else(|error| (None, Some(Err(error))), |scan| (Some(scan), None));
-        let rows = iter::from_fn(|| client.wait_for(scan.as_mut()?.next()).transpose());
-        let rows = failure.into_iter().chain(rows).map(|row| row.map(Row));
+        if format == ExportFormat::Jsonl {
+            let lines = rows(client, scan, |row| serde_json::to_vec(&Line::new(row)));
+            return write_lines(output, lines.map(|line| Ok(line??)));
+        }
 
         let columns = survey.into_columns(format);
         let headings = columns.headings(&["at", "id", "site", "title", "kind"], &["url", "other_fields"]);
-        format.write(output, &headings, rows, |Row(HistoryRow { kind, item })| {
-            let mut cells = vec![Cell::Time(item.scraped_at_ms)];
+        let mut rows = rows(client, scan, |HistoryRow { kind, item }| {
+            let mut cells = Vec::with_capacity(headings.len());
+            cells.push(Cell::Time(item.scraped_at_ms));
             cells.extend([&item.id, &item.site, &item.title, kind.name()].map(Cell::text));
-            cells.extend(columns.cells(&item));
-            cells.extend([Cell::text(&item.url), columns.other_fields(&item)]);
+            cells.extend(columns.cells(item));
+            cells.extend([Cell::text(&item.url), columns.other_fields(item)]);
             cells
-        })
+        });
+        format.write_cells(output, &headings, &mut rows)
     }
 }
 
-impl Serialize for Row {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let HistoryRow { kind, item } = &self.0;
+impl<'a> Line<'a> {
+    fn new(HistoryRow { kind, item }: HistoryRow<'a>) -> Self {
         let Item { id, site, url, title, scraped_at_ms, .. } = item;
         let fields = item.values().filter(|(_, value)| !value.is_null()).collect();
-        Line { at_ms: *scraped_at_ms, id, site, title, url, kind: *kind, fields }.serialize(serializer)
+        Self { at_ms: *scraped_at_ms, id, site, title, url, kind, fields }
     }
+}
+
+/// Returns what `convert` makes of each row. A failure to begin is the first row, so that the export is marked as incomplete.
+fn rows<T>(
+    client: Client,
+    scan: io::Result<HistoryScan<'_>>,
+    convert: impl Fn(HistoryRow<'_>) -> T,
+) -> impl Iterator<Item = io::Result<T>> {
+    let (mut scan, failure) = scan.map_or_else(|error| (None, Some(Err(error))), |scan| (Some(scan), None));
+    let rows = iter::from_fn(move || client.wait_for(scan.as_mut()?.next()).map(|row| row.map(&convert)).transpose());
+    failure.into_iter().chain(rows)
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use serde_json::{Map, Value};
 use symphony_model::{
-    item::{Item, Money},
+    item::{Item, Money, raw::RawMembers},
     number::FeedExport,
     table::{Cell, FieldColumns},
 };
@@ -41,16 +41,41 @@ impl ItemSurvey {
         Ok(())
     }
 
+    /// Works like [`ItemSurvey::note`], but parses only the fields that may tell something new.
+    pub(super) fn note_raw(&mut self, site: String, fields: RawMembers<'_>) -> serde_json::Result<()> {
+        let fields = fields.parse(|name, json| self.needs(&site, name, || json.starts_with('{')))?;
+        self.note(&Item {
+            id: String::new(),
+            site,
+            url: String::new(),
+            title: String::new(),
+            fields,
+            scraped_at_ms: 0,
+        });
+        Ok(())
+    }
+
     pub(super) fn note(&mut self, item: &Item) {
         for (name, value) in item.values() {
-            if self.fields.len() < FIELD_COLUMNS_MAX || self.fields.contains_key(name) {
-                let is_money = self.fields.entry(name.to_owned()).or_default();
+            if let Some(is_money) = self.fields.get_mut(name) {
                 *is_money = *is_money || Money::of(value).is_some();
+            } else if self.fields.len() < FIELD_COLUMNS_MAX {
+                self.fields.insert(name.to_owned(), Money::of(value).is_some());
             }
         }
         if let Some(feed) = self.feeds.get_mut(&item.site) {
             feed.note(item);
         }
+    }
+
+    /// Returns whether the JSON of a field's change may tell something new.
+    pub(super) fn needs_change(&self, site: &str, name: &str, json: &str) -> bool {
+        self.needs(site, name, || json.rfind('{') > Some(0))
+    }
+
+    fn needs(&self, site: &str, name: &str, may_be_money: impl Fn() -> bool) -> bool {
+        let may_be_new = self.fields.get(name).is_none_or(|is_money| !is_money && may_be_money());
+        may_be_new || self.feeds.get(site).is_some_and(|feed| feed.has_column(name))
     }
 
     pub(super) fn into_columns(self, format: ExportFormat) -> ItemColumns {
@@ -78,7 +103,7 @@ impl ItemColumns {
 
     /// Returns the cell with the fields that have no column, as JSON.
     pub(super) fn other_fields(&self, item: &Item) -> Cell {
-        let others = item.values().filter(|(name, _)| !self.fields.has(name));
+        let others = self.fields.others(item);
         let others: Map<_, _> = others.map(|(name, value)| (name.to_owned(), value.clone())).collect();
         if others.is_empty() { Cell::Empty } else { Cell::Text(Value::Object(others).to_string()) }
     }

@@ -13,15 +13,11 @@ use symphony_model::{
     table::Cell,
 };
 use symphony_prices::comparison::{ComparedProduct, ComparisonSelection, Grouping};
-use symphony_store::{DatabaseError, ItemScan, Store, with_heavy_permit};
+use symphony_store::{DatabaseError, ItemScan, Store};
 
-use super::{
-    ExportFormat,
-    body::{Client, Output},
-    item_columns::ItemSurvey,
-};
+use super::{ExportFormat, body::Output, item_columns::ItemSurvey};
 
-/// Rows of changes and files that are read at once.
+/// Files that are read at once.
 const PAGE_LEN: u32 = 200;
 
 /// A selection of rows.
@@ -59,7 +55,7 @@ impl List for ItemSelection {
         let client = output.client();
         let mut survey = ItemSurvey::default();
         let selection = self.without_blanks();
-        let scan = client.wait_for(survey_items(&mut survey, database, &selection));
+        let scan = client.wait_for(survey_items(&mut survey, database, &selection, format));
         // A failure is passed on as the first row, so that `format.write` marks the export as incomplete.
         let (mut scan, failure) = scan.map_or_else(|error| (None, Some(Err(error))), |scan| (Some(scan), None));
         let batches = iter::from_fn(|| client.wait_for(scan.as_mut()?.next()).transpose());
@@ -67,7 +63,8 @@ impl List for ItemSelection {
         let headings = columns.headings(&["id", "site", "title", "url"], &AFTER);
         format.write(output, &headings, rows_of(failure.into_iter().chain(batches)), |listed: ListedItem| {
             let item = &listed.stored.item;
-            let mut cells = Vec::from([&item.id, &item.site, &item.title, &item.url].map(Cell::text));
+            let mut cells = Vec::with_capacity(headings.len());
+            cells.extend([&item.id, &item.site, &item.title, &item.url].map(Cell::text));
             cells.extend(columns.cells(item));
             cells.push(text(listed.stock.map(Stock::name)));
             cells.extend(Cell::money(listed.old_price.as_ref()));
@@ -84,9 +81,15 @@ async fn survey_items<'a>(
     survey: &mut ItemSurvey,
     database: &'a Store,
     selection: &ItemSelection,
+    format: ExportFormat,
 ) -> Result<ItemScan<'a>, DatabaseError> {
+    // JSON Lines has no columns.
+    if format == ExportFormat::Jsonl {
+        return database.scan_items(selection).await;
+    }
+
     survey.read_feeds(database).await?;
-    let scan = database.scan_items(selection, |listed| survey.note(&listed.stored.item)).await?;
+    let scan = database.survey_items(selection, |site, fields| survey.note_raw(site, fields)).await?;
     // The scan may have found the items of a list that was stored meanwhile.
     survey.read_feeds(database).await.map(|()| scan)
 }
@@ -104,8 +107,14 @@ pub(super) struct ChangeSelection {
 }
 
 impl ChangeSelection {
-    fn query(&self, cursor: Option<String>, limit: Option<u32>) -> ChangeQuery {
-        ChangeQuery { site: self.site.clone(), kind: self.kind, item: self.item.clone(), late: true, cursor, limit }
+    fn query(&self) -> ChangeQuery {
+        ChangeQuery {
+            site: self.site.clone(),
+            kind: self.kind,
+            item: self.item.clone(),
+            late: true,
+            ..ChangeQuery::default()
+        }
     }
 }
 
@@ -113,17 +122,16 @@ impl List for ChangeSelection {
     const NAME: &str = "changes";
 
     async fn check(&self, database: &Store) -> Result<(), DatabaseError> {
-        database.history(&self.query(None, Some(1))).await.map(drop)
+        database.history(&ChangeQuery { limit: Some(1), ..self.query() }).await.map(drop)
     }
 
     fn export(self, database: &Store, format: ExportFormat, output: &mut Output) -> io::Result<()> {
         let headings = "id at kind site item_id title url old_price old_price_currency price price_currency \
                         price_change_percent old_stock stock old_title old_url fields reading";
-        let page = async |cursor, limit| {
-            let query = self.query(cursor, Some(limit));
-            with_heavy_permit(|| database.history(&query)).await
-        };
-        let rows = all_pages(output.client(), page);
+        let client = output.client();
+        let mut scan = database.scan_changes(self.query()).map_err(io::Error::other)?;
+        let batches = iter::from_fn(|| client.wait_for(scan.next()).transpose());
+        let rows = rows_of(batches).map(|change| change?.parse().map_err(io::Error::other));
         format.write(output, &words(headings), rows, |Change { id, kind, item_id, site, at_ms, values, .. }| {
             let mut cells = vec![number(id), Cell::Time(at_ms)];
             cells.extend([kind.name(), &site, &item_id, &values.title, &values.url].map(Cell::text));
@@ -177,10 +185,16 @@ impl List for FileSelection {
     const NAME: &str = "files";
 
     fn export(self, database: &Store, format: ExportFormat, output: &mut Output) -> io::Result<()> {
-        let rows = all_pages(output.client(), async |cursor, limit| {
-            let Page { rows, next } = database.files(self.reports, cursor.as_deref(), Some(limit)).await?;
-            Ok(Page { rows: rows.into_iter().map(|(file, _)| file).collect(), next })
-        });
+        let client = output.client();
+        // `Some(None)` asks for the first page. `None` ends the list, after the last page or an error.
+        let mut cursor = Some(None::<String>);
+        let rows = rows_of(iter::from_fn(|| {
+            let page = client.wait_for(database.files(self.reports, cursor.take()?.as_deref(), Some(PAGE_LEN)));
+            Some(page.map(|Page { rows, next }| {
+                cursor = next.map(Some);
+                rows.into_iter().map(|(file, _)| file).collect()
+            }))
+        }));
         format.write(output, &words("path size content_type modified_at stored_at sha256"), rows, |file: StoredFile| {
             let [modified_at, stored_at] = [file.modified_at_ms, file.stored_at_ms].map(Cell::Time);
             let [path, content_type, sha256] = [file.path, file.content_type, file.sha256].map(Cell::Text);
@@ -227,26 +241,6 @@ impl List for ComparisonSelection {
             cells
         })
     }
-}
-
-/// Returns the rows of the first page and of all following ones.
-fn all_pages<T>(
-    client: Client,
-    page: impl AsyncFn(Option<String>, u32) -> Result<Page<T>, DatabaseError>,
-) -> impl Iterator<Item = io::Result<T>> {
-    // `Some(None)` asks for the first page. `None` ends the list, after the last page or an error.
-    let mut cursor = Some(None);
-    let mut limit = PAGE_LEN;
-    rows_of(iter::from_fn(move || {
-        let read = client.wait_for(page(cursor.take()?, limit));
-        Some(read.map(|Page { rows, next }| {
-            cursor = next.map(Some);
-            // A page of large rows is cut short, and the database has then sent the remaining rows in vain. So the next
-            // request asks for only twice as many rows as this page had.
-            limit = u32::try_from(2 * rows.len()).unwrap_or(PAGE_LEN).clamp(1, PAGE_LEN);
-            rows
-        }))
-    }))
 }
 
 fn rows_of<T>(batches: impl Iterator<Item = io::Result<Vec<T>>>) -> impl Iterator<Item = io::Result<T>> {

@@ -158,27 +158,35 @@ fn sheet(xml: &mut dyn Write, headings: &[&str], rows: &mut Peekable<Rows<'_>>, 
 
 /// Returns a row. The rest of a text that is too long follows in further cells at its end.
 fn row(number: usize, cells: Vec<Cell>, text_style: usize) -> String {
-    let mut xml = String::new();
+    let number = number.to_string();
+    let mut xml = format!(r#"<row r="{number}">"#);
     let mut continued = String::new();
     let mut free = cells.len();
+    let begin_cell = |xml: &mut String, index: usize, style: usize| {
+        xml.push_str(r#"<c r=""#);
+        push_column(xml, index);
+        xml.extend([&number, r#"" s=""#, &style.to_string()]);
+    };
     let text_cell = |xml: &mut String, index: usize, text: &str| {
-        let place = column(index);
-        *xml += &format!(r#"<c r="{place}{number}" s="{text_style}" t="inlineStr"><is><t xml:space="preserve">"#);
+        begin_cell(xml, index, text_style);
+        xml.push_str(r#"" t="inlineStr"><is><t xml:space="preserve">"#);
         escape(xml, text);
-        *xml += "</t></is></c>";
+        xml.push_str("</t></is></c>");
     };
     for (index, cell) in cells.into_iter().enumerate() {
-        let value_cell =
-            |style, value: &str| format!(r#"<c r="{}{number}" s="{style}"><v>{value}</v></c>"#, column(index));
+        let mut value_cell = |style, value: &str| {
+            begin_cell(&mut xml, index, style);
+            xml.extend([r#""><v>"#, value, "</v></c>"]);
+        };
         let text = match cell {
             Cell::Empty => continue,
             Cell::Number(value) if !fits_spreadsheet(&value) => value,
             Cell::Number(value) | Cell::Measurement(value) => {
-                xml += &value_cell(number_style(&value), &value);
+                value_cell(number_style(&value), &value);
                 continue;
             }
             Cell::Time(at_ms) if DATES_MS.contains(&at_ms) => {
-                xml += &value_cell(TIME, &(EPOCH_DAY + at_ms as f64 / DAY_MS).to_string());
+                value_cell(TIME, &(EPOCH_DAY + at_ms as f64 / DAY_MS).to_string());
                 continue;
             }
             Cell::Text(text) => text,
@@ -196,7 +204,7 @@ fn row(number: usize, cells: Vec<Cell>, text_style: usize) -> String {
         }
         text_cell(target, place, rest);
     }
-    format!(r#"<row r="{number}">{xml}{continued}</row>"#)
+    xml + &continued + "</row>"
 }
 
 /// Returns the style that shows a number as it is written. The plain one would show `840.0` as 840.
@@ -220,11 +228,16 @@ fn split(text: &str) -> Option<(&str, &str)> {
 
 /// Returns the letters of a column: A for 0, AA for 26.
 fn column(index: usize) -> String {
-    let letter = char::from(b'A' + (index % 26) as u8);
-    match index / 26 {
-        0 => letter.into(),
-        before => format!("{}{letter}", column(before - 1)),
+    let mut letters = String::new();
+    push_column(&mut letters, index);
+    letters
+}
+
+fn push_column(text: &mut String, index: usize) {
+    if let Some(before) = (index / 26).checked_sub(1) {
+        push_column(text, before);
     }
+    text.push(char::from(b'A' + (index % 26) as u8));
 }
 
 /// Appends a text. Characters that XML lacks are written as `_xHHHH_` (section 22.9.2.19), and so is the start of a text
