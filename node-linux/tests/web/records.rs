@@ -62,6 +62,26 @@ async fn the_numbers_of_a_record_have_charts_and_its_pages_have_no_words_of_a_sh
 }
 
 #[tokio::test]
+async fn the_charts_of_a_long_history_reach_back_to_its_first_values() {
+    // `a` never changes, and `b` only long before the latest changes.
+    let state = |step: u32| json!({"a": 7, "b": step.min(1), "c": {"in": step}, "d": step, "e": step, "f": step});
+    let leader = leader_with(&Vec::from_iter((0..450).map(state))).await;
+    for (query, charts, lowest, highest) in [
+        ("", &["B", "C.in", "D", "E"][..], &["0"; 4][..], &["1", "449", "449", "449"][..]),
+        ("?field=f", &["F"], &["0"], &["449"]),
+    ] {
+        let page = leader.html(&format!("/app/items/a{query}")).await;
+        assert_eq!(texts(&page, "section:has(.chart) h2"), charts);
+        assert_eq!(texts(&page, "section:has(.chart) p > b:first-of-type"), lowest);
+        assert_eq!(texts(&page, "section:has(.chart) p > b:last-of-type"), highest);
+        assert_eq!(texts(&page, "#numbers > .action a").len(), 6 - charts.len());
+    }
+
+    let constant = leader.html("/app/items/a?field=a").await;
+    assert_eq!(texts(&constant, "section:has(.chart) dd"), ["7"]);
+}
+
+#[tokio::test]
 async fn the_chart_of_a_silent_sensor_ends_with_its_last_reading() {
     let leader = leader_with(&[20, 30, 30].map(|heat| json!({"heat": heat}))).await;
     assert!(leader.html("/app/items/a").await.contains("H50.0V"));

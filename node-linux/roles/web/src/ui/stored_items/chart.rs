@@ -136,23 +136,23 @@ impl Axes {
         position(at_ms as f64, self.start_ms as f64, self.end_ms as f64)
     }
 
-    fn y(&self, price: &Money) -> f64 {
+    fn y(&self, micros: i64) -> f64 {
         let PriceAxis { bottom, top } = self.prices;
-        100.0 - position(price.micros().unwrap_or_default() as f64, bottom as f64, top as f64)
+        100.0 - position(micros as f64, bottom as f64, top as f64)
     }
 
     fn path(&self, levels: &[Level<'_>]) -> String {
         line(levels.iter().map(|level| Segment {
             start: self.x(level.start_ms),
             end: level.end_ms.map_or(100.0, |at_ms| self.x(at_ms)),
-            y: self.y(level.price),
+            y: self.y(level.micros),
             is_last: level.is_last,
         }))
     }
 
     /// Returns the path of a line across the chart.
     fn across(&self, price: &Money) -> String {
-        format!("M0 {:.1}H100", self.y(price))
+        format!("M0 {:.1}H100", self.y(price.micros().unwrap_or_default()))
     }
 }
 
@@ -271,7 +271,7 @@ fn dates(axes: &Axes) -> Markup {
 
 fn dot(axes: &Axes, level: &Level<'_>, is_lowest: bool) -> Markup {
     html! {
-        circle.lowest[is_lowest] cx=(percent(axes.x(level.start_ms))) cy=(percent(axes.y(level.price))) r=(if is_lowest { 6 } else { 3 }) {
+        circle.lowest[is_lowest] cx=(percent(axes.x(level.start_ms))) cy=(percent(axes.y(level.micros))) r=(if is_lowest { 6 } else { 3 }) {
             title { (level.price) }
         }
     }
@@ -312,24 +312,22 @@ fn legend(site: &str, others: &[(String, Vec<PriceStep>)]) -> Markup {
 /// Returns a level for each step that has a price in the latest currency. The other steps leave a gap in the line.
 fn levels(steps: &[PriceStep]) -> Vec<Level<'_>> {
     let currency = price_history::latest(steps).map(|price| &price.currency);
-    let drawn = |index: usize| {
-        let step = steps.get(index)?;
-        let price = step.price.as_ref().filter(|price| Some(&price.currency) == currency)?;
-        Some((step.at_ms, price, price.micros()?))
-    };
-    let level = |index| {
-        let (start_ms, price, micros) = drawn(index)?;
-        let end_ms = steps.get(index + 1).map(|next| next.at_ms);
-        Some(Level {
-            start_ms,
-            end_ms,
-            micros,
-            price,
-            is_sold_out: steps.get(index)?.kind == StepKind::SoldOut,
-            is_last: drawn(index + 1).is_none(),
-        })
-    };
-    (0..steps.len()).filter_map(level).collect()
+    let mut levels: Vec<Level<'_>> = Vec::new();
+    for (index, step) in steps.iter().enumerate() {
+        let price = step.price.as_ref().filter(|price| Some(&price.currency) == currency);
+        match price.and_then(|price| Some((price, price.micros()?))) {
+            Some((price, micros)) => levels.push(Level {
+                start_ms: step.at_ms,
+                end_ms: steps.get(index + 1).map(|next| next.at_ms),
+                micros,
+                price,
+                is_sold_out: step.kind == StepKind::SoldOut,
+                is_last: index + 1 == steps.len(),
+            }),
+            None => levels.last_mut().into_iter().for_each(|level| level.is_last = true),
+        }
+    }
+    levels
 }
 
 /// Returns the SVG path through the segments. A price holds until the next one, so the line has steps, as in

@@ -117,7 +117,7 @@ async fn content(
     let item = &row.stored.item;
     let is_offer = is_or_was_offer(web, item).await?;
     let steps = if is_offer { price_history::history(&web.database, &row).await? } else { Vec::new() };
-    let numbers = Numbers::read(&web.database, &row).await?;
+    let numbers = Numbers::read(&web.database, &row, is_offer, view.field.as_deref()).await?;
     let price = price_history::latest(&steps);
     let alerts = WatchSection { web, headers, item: &row, is_offer, price, refusal }.render().await?;
     let end = chart_end(web, &row).await?;
@@ -161,7 +161,7 @@ async fn content(
             @if let Some(end) = end { p.muted { (end.label) " " (time::ago(end.at_ms, now_ms)) "." } }
             (fields::doubts(item))
             (chart.render(now_ms))
-            (numbers.render(id, is_offer, view, end_ms, now_ms))
+            (numbers.render(id, view, end_ms, now_ms))
             @if is_offer || offers.len() > 1 { (same_product::section(&offers, item, now_ms)) }
             (alerts)
             (field_list(item))

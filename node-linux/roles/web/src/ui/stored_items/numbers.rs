@@ -1,6 +1,6 @@
 //! The charts of an item's numbers other than its price. They are drawn from its changes.
-
-use std::collections::BTreeMap;
+//!
+//! The latest changes usually show which numbers get a chart. Only those are read of the earlier changes.
 
 use maud::{Markup, html};
 use serde_json::Value;
@@ -20,12 +20,15 @@ use symphony_store::{DatabaseError, Store};
 use super::{
     chart::{Chart, ChartView, OtherLines, Subject},
     items,
-    price_history::{self, Move, PAGE_LEN},
+    price_history::{self, Move},
 };
 use crate::ui::widgets::{fields, value};
 
 /// Most changes that are read for the charts. A sensor that changes each minute has as many in a week.
 const CHANGES_MAX: usize = 10_000;
+
+/// The latest changes, which tell the numbers that an item has lost. They are read whole.
+const LATEST_LEN: u32 = 200;
 
 /// Most numbers of an item that can have a chart, and most charts on a page.
 const NUMBERS_MAX: usize = 50;
@@ -37,7 +40,9 @@ const PLAIN_SIZES: std::ops::Range<f64> = 1e-2..1e12;
 
 /// The numbers of an item over time.
 pub(super) struct Numbers {
-    series: Vec<Series>,
+    /// The paths of all numbers.
+    paths: Vec<String>,
+    drawn: Vec<Series>,
     /// Whether earlier changes were left out.
     is_cut: bool,
 }
@@ -51,77 +56,68 @@ struct Series {
 
 /// The values of one number, while the changes are read from the latest to the first.
 struct Readings {
+    path: String,
     present: Option<Reading>,
     moves: Vec<Move<Reading>>,
 }
 
-#[derive(Clone)]
+#[derive(Clone, PartialEq)]
 enum Reading {
     Plain(f64),
     Money(Money),
 }
 
 impl Numbers {
-    /// Reads the histories of the numbers that an item has, or has had in its latest changes.
-    pub(super) async fn read(database: &Store, row: &ListedItem) -> Result<Self, DatabaseError> {
+    /// Reads the histories of the numbers that an item has, or has had in its latest changes. The chart is that of the
+    /// `chosen` number, or else there is one for each of the first numbers that have changed.
+    pub(super) async fn read(
+        database: &Store,
+        row: &ListedItem,
+        is_offer: bool,
+        chosen: Option<&str>,
+    ) -> Result<Self, DatabaseError> {
         let item = &row.stored.item;
-        let mut query = ChangeQuery { item: Some(item.id.clone()), limit: PAGE_LEN, ..ChangeQuery::default() };
-        let mut page = database.history(&query).await?;
+        let query = ChangeQuery { item: Some(item.id.clone()), limit: Some(LATEST_LEN), ..ChangeQuery::default() };
+        let latest = database.history(&query).await?;
         let last_list = database.last_list(&item.site).await?;
         let columns = &last_list.and_then(|list| list.reading.numbers).unwrap_or_default();
-        let mut readings = present_readings(row, &page.rows, columns);
 
-        let mut count = 0;
-        loop {
-            count += page.rows.len();
-            for (path, readings) in &mut readings {
-                page.rows.iter().for_each(|change| readings.add_earlier(path, change, columns));
-            }
-            query.cursor = page.next;
-            if query.cursor.is_none() || count >= CHANGES_MAX || readings.is_empty() {
-                break;
-            }
-            page = database.history(&query).await?;
+        let mut readings = present_readings(row, &latest.rows, columns);
+        let paths = readings.iter().map(|readings| readings.path.clone()).collect();
+        for readings in &mut readings {
+            latest.rows.iter().for_each(|change| readings.add_earlier(change, columns));
+        }
+        keep_candidates(&mut readings, row, chosen);
+
+        let mut is_cut = false;
+        if latest.next.is_some() && !readings.is_empty() {
+            let len_max = CHANGES_MAX - latest.rows.len();
+            let query = ChangeQuery { cursor: latest.next, ..query };
+            is_cut = add_earlier(database, query, len_max, &mut readings, columns).await?;
         }
 
-        let series = readings.into_iter().map(|(path, readings)| Series { path, steps: readings.into_steps(row) });
-        let mut series: Vec<_> = series.collect();
-        // The columns of numbers of a list come first (`false` sorts first), before other fields with digits, such as its
-        // key.
-        series.sort_by_key(|series| !columns.0.contains_key(&series.path));
-        Ok(Self { series, is_cut: query.cursor.is_some() })
-    }
-
-    /// Returns the chart that the user has chosen, or else those of the numbers that have changed. Links lead to the others.
-    /// See [`Chart::end_ms`].
-    pub(super) fn render(
-        &self,
-        id: &str,
-        is_offer: bool,
-        view: &ChartView,
-        end_ms: Option<i64>,
-        now_ms: i64,
-    ) -> Markup {
-        let mut drawn: Vec<_> = match &view.field {
-            Some(path) => self.series.iter().filter(|series| series.path == *path).collect(),
-            None => self.series.iter().filter(|series| series.has_changed()).collect(),
-        };
+        let is_drawn = |series: &Series| chosen.map_or_else(|| series.has_changed(), |path| series.path == path);
+        let mut drawn: Vec<_> = readings.iter().map(|it| it.series(row)).filter(is_drawn).take(CHARTS_MAX).collect();
         // The constant numbers of an offer are article numbers and the like.
         if drawn.is_empty() && !is_offer {
-            drawn.extend(self.series.first());
+            drawn.extend(readings.first().map(|first| first.series(row)));
         }
-        drawn.truncate(CHARTS_MAX);
-        if drawn.is_empty() {
+        Ok(Self { paths, drawn, is_cut })
+    }
+
+    /// Returns the charts, and links to those of the other numbers. See [`Chart::end_ms`].
+    pub(super) fn render(&self, id: &str, view: &ChartView, end_ms: Option<i64>, now_ms: i64) -> Markup {
+        if self.drawn.is_empty() {
             return html! {};
         }
 
         let page = &items::item_url(id);
         let no_lines = &OtherLines::default();
-        let is_drawn = |series: &Series| drawn.iter().any(|other| other.path == series.path);
-        let others: Vec<_> = self.series.iter().filter(|series| !is_drawn(series)).collect();
+        let is_drawn = |path: &String| self.drawn.iter().any(|series| series.path == *path);
+        let others: Vec<_> = self.paths.iter().filter(|path| !is_drawn(path)).collect();
         html! {
             div #numbers {
-                @for Series { path, steps } in &drawn {
+                @for Series { path, steps } in &self.drawn {
                     @let subject = Subject::Number(&fields::label(path));
                     (Chart { subject, source: "", steps, others: no_lines, target: None, usual: None, page, view, end_ms }.render(now_ms))
                 }
@@ -129,7 +125,7 @@ impl Numbers {
                 @if !others.is_empty() {
                     p.action {
                         "Other charts: "
-                        @for (place, Series { path, .. }) in others.iter().enumerate() {
+                        @for (place, path) in others.into_iter().enumerate() {
                             @if place > 0 { ", " }
                             a href={ (ChartView { field: Some(path.clone()), ..view.clone() }.url(page)) "#numbers" } { (fields::label(path)) }
                         }
@@ -148,13 +144,15 @@ impl Series {
 }
 
 impl Readings {
-    fn add_earlier(&mut self, path: &str, change: &Change, columns: &NumberColumns) {
+    fn add_earlier(&mut self, change: &Change, columns: &NumberColumns) {
+        let path = &self.path;
         // A change has only the fields that differ.
         let unchanged = self.moves.last().map_or(&self.present, |later| &later.old);
-        let [old, new] = match change.values.field(path).zip(change.values.number(path, columns)) {
-            Some((field, number)) => [Reading::new(field.old, number.old), Reading::new(field.new, number.new)],
-            None => [unchanged.clone(), unchanged.clone()],
-        };
+        let [old, new] =
+            match change.values.field(path).and_then(|field| Some((field, change.values.number(path, columns)?))) {
+                Some((field, number)) => [Reading::new(field.old, number.old), Reading::new(field.new, number.new)],
+                None => [unchanged.clone(), unchanged.clone()],
+            };
         // The change of a row that has returned does not tell its number. So the later changes that have no number get this
         // one.
         for later in
@@ -163,17 +161,22 @@ impl Readings {
             later.old.clone_from(&new);
             later.new.clone_from(&new);
         }
-        self.moves.push(Move::new(change, old, new));
+
+        // A number that stays the same through thousands of changes needs only the earliest of them.
+        let earlier = Move::new(change, old, new);
+        self.moves.pop_if(|later| later.continues(&earlier));
+        self.moves.push(earlier);
     }
 
-    fn into_steps(self, row: &ListedItem) -> Vec<PriceStep> {
+    fn series(&self, row: &ListedItem) -> Series {
         let all = self.moves.iter().flat_map(|it| [&it.old, &it.new]).chain([&self.present]).flatten();
         let exponent = exponent(all.filter_map(Reading::plain_size).fold(0.0, f64::max));
-        let amount = |reading| match reading {
-            Reading::Plain(number) => as_amount(number, exponent),
-            Reading::Money(money) => money,
+        let amount = |reading: &Reading| match reading {
+            Reading::Plain(number) => as_amount(*number, exponent),
+            Reading::Money(money) => money.clone(),
         };
-        price_history::steps(row, self.present.map(amount), self.moves.into_iter().map(|it| it.map(amount)))
+        let steps = price_history::steps(row, self.present.as_ref().map(amount), &self.moves, amount);
+        Series { path: self.path.clone(), steps }
     }
 }
 
@@ -192,7 +195,7 @@ impl Reading {
 }
 
 /// Returns the numbers of an item, and those that it has lost in its `latest` changes. Its prices are left out.
-fn present_readings(row: &ListedItem, latest: &[Change], columns: &NumberColumns) -> BTreeMap<String, Readings> {
+fn present_readings(row: &ListedItem, latest: &[Change], columns: &NumberColumns) -> Vec<Readings> {
     let item = &row.stored.item;
     let changed = latest.iter().flat_map(|change| &change.values.fields);
     let earlier = changed.filter_map(|(name, field)| Some((name.as_str(), field.old.as_ref()?)));
@@ -201,12 +204,56 @@ fn present_readings(row: &ListedItem, latest: &[Change], columns: &NumberColumns
 
     let fields = earlier.chain(item.values()).filter(|(name, value)| !(is_price(name) && value.is_object()));
     let paths = nested::numbers(fields, columns).into_keys().take(NUMBERS_MAX);
-    let readings = |path: &str| {
-        let value = nested::get(item, path);
-        let number = value.and_then(|value| columns.number(path, value));
-        Readings { present: Reading::new(value, number), moves: Vec::new() }
+    let readings = |path: String| {
+        let value = nested::get(item, &path);
+        let number = value.and_then(|value| columns.number(&path, value));
+        Readings { path, present: Reading::new(value, number), moves: Vec::new() }
     };
-    paths.map(|path| (path.clone(), readings(&path))).collect()
+    let mut readings: Vec<_> = paths.map(readings).collect();
+    // The columns of numbers of a list come first (`false` sorts first), before other fields with digits, such as its key.
+    readings.sort_by_key(|readings| !columns.0.contains_key(&readings.path));
+    readings
+}
+
+/// Keeps the numbers that may get a chart: the `chosen` one, or else those up to the last chart. Earlier changes can only
+/// show that more of them have changed.
+fn keep_candidates(readings: &mut Vec<Readings>, row: &ListedItem, chosen: Option<&str>) {
+    match chosen {
+        Some(path) if readings.iter().any(|it| it.path == path) => readings.retain(|it| it.path == path),
+        Some(_) => readings.truncate(1),
+        None => {
+            let mut changed = readings.iter().enumerate().filter(|(_, it)| it.series(row).has_changed());
+            if let Some((last, _)) = changed.nth(CHARTS_MAX - 1) {
+                readings.truncate(last + 1);
+            }
+        }
+    }
+}
+
+/// Adds the changes of a query to the readings, but no more than `len_max`. Returns whether some were left out.
+async fn add_earlier(
+    database: &Store,
+    query: ChangeQuery,
+    len_max: usize,
+    readings: &mut [Readings],
+    columns: &NumberColumns,
+) -> Result<bool, DatabaseError> {
+    let names = readings.iter().flat_map(|it| nested::splits(&it.path));
+    let names: Vec<_> = names.map(|(name, _)| name.to_owned()).collect();
+
+    let mut scan = database.scan_changes(query)?;
+    let mut count = 0;
+    while let Some(batch) = scan.next().await? {
+        for change in batch {
+            if count == len_max {
+                return Ok(true);
+            }
+            let change = change.parse_excerpt(|name, _| names.iter().any(|wanted| wanted == name))?;
+            readings.iter_mut().for_each(|readings| readings.add_earlier(&change, columns));
+            count += 1;
+        }
+    }
+    Ok(false)
 }
 
 /// Returns the power of ten in which numbers up to this size are drawn.

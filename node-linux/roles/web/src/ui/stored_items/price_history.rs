@@ -12,9 +12,6 @@ use symphony_model::{
 use symphony_prices::watchlist::{PriceStep, StepKind};
 use symphony_store::{DatabaseError, Store};
 
-/// Changes that are read at once.
-pub(super) const PAGE_LEN: Option<u32> = Some(200);
-
 /// A price or another number before and after a change.
 pub(super) struct Move<T> {
     kind: ChangeKind,
@@ -29,32 +26,38 @@ impl<T> Move<T> {
         Self { kind: change.kind, at_ms: change.at_ms, old_at_ms: change.values.old_at_ms, old, new }
     }
 
-    pub(super) fn map<U>(self, convert: impl Fn(T) -> U) -> Move<U> {
-        let Self { kind, at_ms, old_at_ms, old, new } = self;
-        Move { kind, at_ms, old_at_ms, old: old.map(&convert), new: new.map(&convert) }
+    /// Returns whether this move and an `earlier` one both leave the same value as it is.
+    pub(super) fn continues(&self, earlier: &Self) -> bool
+    where
+        T: PartialEq,
+    {
+        let are_changes = self.kind == ChangeKind::Changed && earlier.kind == ChangeKind::Changed;
+        are_changes
+            && earlier.at_ms <= self.at_ms
+            && [&self.old, &earlier.new, &earlier.old].iter().all(|it| **it == self.new)
     }
 }
 
 /// Returns the whole history of an item's price, the oldest step first.
 pub(crate) async fn history(database: &Store, row: &ListedItem) -> Result<Vec<PriceStep>, DatabaseError> {
     let item = &row.stored.item;
-    let mut query = ChangeQuery { item: Some(item.id.clone()), limit: PAGE_LEN, ..ChangeQuery::default() };
+    let mut scan = database.scan_changes(ChangeQuery { item: Some(item.id.clone()), ..ChangeQuery::default() })?;
     let mut moves = Vec::new();
-    loop {
-        let page = database.history(&query).await?;
-        moves.extend(page.rows.iter().map(|it| Move::new(it, it.values.old_price.clone(), it.values.price.clone())));
-        query.cursor = page.next;
-        if query.cursor.is_none() {
-            return Ok(steps(row, item.price().map(|(_, price)| price), moves.into_iter()));
+    while let Some(batch) = scan.next().await? {
+        for change in batch {
+            let change = change.parse_excerpt(|_, _| false)?;
+            moves.push(Move::new(&change, change.values.old_price.clone(), change.values.price.clone()));
         }
     }
+    Ok(steps(row, item.price().map(|(_, price)| price), &moves, Money::clone))
 }
 
 /// Returns the history that leads to the `present` amount, the oldest step first. `moves` has the latest first.
-pub(super) fn steps(
+pub(super) fn steps<T>(
     row: &ListedItem,
     present: Option<Money>,
-    moves: impl Iterator<Item = Move<Money>>,
+    moves: &[Move<T>],
+    amount: impl Fn(&T) -> Money,
 ) -> Vec<PriceStep> {
     let offered = |at_ms, price| PriceStep { at_ms, price, kind: StepKind::Offered, is_doubted: false };
     let gone = |at_ms| PriceStep { at_ms, price: None, kind: StepKind::Gone, is_doubted: false };
@@ -63,20 +66,20 @@ pub(super) fn steps(
     let mut steps = Vec::new();
     steps.extend(row.gone_at_ms.map(gone));
     let mut present = Some(offered(row.stored.item.scraped_at_ms, present));
-    // The step of the old price in the earliest change so far. No change of its own records it.
-    let mut before_all = None;
-    for Move { kind, at_ms, old_at_ms, old, new } in moves {
+    for &Move { kind, at_ms, ref new, .. } in moves {
         let is_gone = kind == ChangeKind::Gone;
         // The present state is a step of its own only if no change has recorded it.
         if let Some(present) = present.take_if(|present| present.at_ms > at_ms) {
             prepend(&mut steps, present);
         }
         present = present.filter(|_| is_gone);
-        prepend(&mut steps, if is_gone { gone(at_ms) } else { offered(at_ms, new) });
-        // An item that is back was gone since an unknown time, so its old price has no end.
-        let old = old_at_ms.zip(old).filter(|_| kind != ChangeKind::Back);
-        before_all = old.map(|(at_ms, price)| offered(at_ms, Some(price)));
+        prepend(&mut steps, if is_gone { gone(at_ms) } else { offered(at_ms, new.as_ref().map(&amount)) });
     }
+
+    // The step of the old price in the earliest change. No change of its own records it. An item that is back was gone since
+    // an unknown time, so its old price has no end.
+    let earliest = moves.last().filter(|earliest| earliest.kind != ChangeKind::Back);
+    let before_all = earliest.and_then(|it| Some(offered(it.old_at_ms?, Some(amount(it.old.as_ref()?)))));
     present.into_iter().chain(before_all).for_each(|step| prepend(&mut steps, step));
     steps.reverse();
     steps
