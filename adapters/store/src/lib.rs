@@ -41,7 +41,7 @@ mod heavy;
 /// Runs statements: their parameters, their rows, and pages of rows.
 mod query {
     pub(crate) mod cursor;
-    mod large_rows;
+    pub(crate) mod large_rows;
     pub(crate) mod row;
     pub(crate) mod session;
     pub(crate) mod sweep;

@@ -9,7 +9,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use symphony_adapters::sql::DatabaseError;
+use symphony_adapters::{free_pages, sql::DatabaseError};
 use symphony_model::{
     alert::Rules,
     api::receipt::{LIKE_SECONDS, Receipt, is_in_seconds},
@@ -253,6 +253,7 @@ async fn apply_in_steps(write: &mut Write, pending: Vec<Pending>, rules: &Rules)
     let mut verdicts = Verdicts::default();
     while !remaining.is_empty() {
         let len = count_fitting(&remaining);
+        let is_heavy = remaining.front().is_some_and(|first| first.message.weight.exceeds(Weight::STEP_MAX));
         let mut taken = group_by_item(remaining.drain(..len));
 
         let mut steps = Steps::new(taken.keys().cloned());
@@ -264,6 +265,10 @@ async fn apply_in_steps(write: &mut Write, pending: Vec<Pending>, rules: &Rules)
             for (place, verdict) in apply(write, update, groups).await? {
                 verdicts.add(place, verdict)?;
             }
+        }
+        if is_heavy {
+            // The next step may run on another thread, whose arena would grow as well.
+            free_pages::release();
         }
     }
     Ok(verdicts)

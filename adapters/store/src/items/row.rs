@@ -25,6 +25,7 @@ use symphony_model::{
     text,
 };
 
+use crate::query::large_rows;
 use crate::query::session::FirstRows;
 use crate::query::value::{self, Values, batch_row};
 use crate::search::segments;
@@ -184,7 +185,7 @@ pub(crate) async fn read(write: &mut Write, ids: &str, max: Weight) -> Result<St
 pub(crate) struct Batches {
     /// Items without a row.
     new: Option<String>,
-    /// Items with other content and other [keys](hash_of_keys).
+    /// Items with other content and other [keys](hash_of_keys), and large ones.
     whole: Option<String>,
     /// Items with other content and the same keys.
     values: Option<String>,
@@ -199,9 +200,11 @@ impl Batches {
             let row = new_state(state, export_times);
             let keys =
                 hash_of_keys(row.site, [Some(&row.sort_title), row.gtin.as_ref(), row.mpn.as_ref()], row.gone_at_ms);
+            // For an UPDATE from other rows, SQLite makes several more copies than for an INSERT.
+            let is_large = row.search_text.len() > large_rows::ROW_SIZE_MAX;
             match (state.dirty, state.stored_keys) {
                 (_, None) => new.push(row),
-                (Dirty::All, Some(stored)) if stored == keys => values.push(row),
+                (Dirty::All, Some(stored)) if stored == keys && !is_large => values.push(row),
                 (Dirty::All, Some(_)) => whole.push(row),
                 (Dirty::Notes | Dirty::Nothing, Some(_)) => noted.push(row),
             }

@@ -13,7 +13,9 @@ use crate::query::session::{Parameters, Session};
 use crate::query::value::Values;
 
 /// Longest row, in bytes, that SQLite takes as JSON.
-const ROW_SIZE_MAX: usize = 64 * 1024;
+pub(crate) const ROW_SIZE_MAX: usize = 64 * 1024;
+
+const FROM_ROWS: &str = "FROM jsonb_array_elements($1::jsonb)";
 
 impl Session {
     /// Runs a statement that has the [`value::rows`](crate::query::value::rows) in `$1`, and the `others` after it.
@@ -63,8 +65,8 @@ fn values_of_row(row: &RawValue, others: Parameters<'_>) -> Result<Values, Datab
 
 /// Rewrites a statement so that it takes one row from its parameters. Column 0 has the number `first`.
 fn for_one_row(statement: &str, first: usize) -> String {
-    let statement =
-        statement.replace("jsonb_array_elements($1::jsonb)", "(SELECT 1)").replace("value ->> ", "value -> ");
+    let statement = as_values(statement).unwrap_or_else(|| statement.replace(FROM_ROWS, "FROM (SELECT 1)"));
+    let statement = statement.replace("value ->> ", "value -> ");
     let mut parts = statement.split("value -> ");
     let mut rewritten = parts.next().unwrap_or_default().to_owned();
     for part in parts {
@@ -72,6 +74,18 @@ fn for_one_row(statement: &str, first: usize) -> String {
         rewritten += &format!("${}{rest}", first + column.parse::<usize>().unwrap_or_default());
     }
     rewritten
+}
+
+/// Rewrites `INSERT … SELECT` to `INSERT … VALUES`, for which SQLite needs no temporary table with three more copies.
+fn as_values(statement: &str) -> Option<String> {
+    let (insert, select) = statement.split_once("SELECT ").filter(|(head, _)| head.contains("INSERT"))?;
+    let (columns, rest) = select.split_once(FROM_ROWS)?;
+    let without_name = |column| match str::rsplit_once(column, " AS ") {
+        Some((expression, name)) if !name.contains(')') => expression,
+        _ => column,
+    };
+    let values: Vec<_> = columns.split(',').map(without_name).collect();
+    Some(format!("{insert}VALUES ({}){}", values.join(","), rest.trim_start_matches(" WHERE true")))
 }
 
 #[cfg(test)]
@@ -82,5 +96,15 @@ mod tests {
     fn each_column_of_one_row_is_a_parameter() {
         let statement = "SELECT value -> 0, CAST(value ->> 12 AS BIGINT), $2 FROM jsonb_array_elements($1::jsonb)";
         assert_eq!(for_one_row(statement, 3), "SELECT $3, CAST($15 AS BIGINT), $2 FROM (SELECT 1)");
+    }
+
+    #[test]
+    fn one_row_is_inserted_as_values() {
+        let statement = "INSERT INTO t SELECT value -> 0 AS a, CAST(value ->> 1 AS BIGINT) AS b, $2 \
+            FROM jsonb_array_elements($1::jsonb) WHERE true ON CONFLICT DO NOTHING";
+        assert_eq!(
+            for_one_row(statement, 3),
+            "INSERT INTO t VALUES ($3, CAST($4 AS BIGINT), $2 ) ON CONFLICT DO NOTHING"
+        );
     }
 }

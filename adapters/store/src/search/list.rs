@@ -139,7 +139,11 @@ impl<'a> ItemList<'a> {
     }
 
     /// Returns a page along the indexes of the order. A search reads only one window of each range.
-    async fn in_order<R: ItemRow>(&self, session: &mut Session, request: Request<'_>) -> Result<Found<R::Item>, DatabaseError> {
+    async fn in_order<R: ItemRow>(
+        &self,
+        session: &mut Session,
+        request: Request<'_>,
+    ) -> Result<Found<R::Item>, DatabaseError> {
         let Request { after, limit, .. } = request;
         let ranges = self.ranges(session).await?;
         if ranges.sites.as_ref().is_some_and(Vec::is_empty) {
