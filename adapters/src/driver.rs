@@ -421,7 +421,7 @@ impl Driver {
 ///
 /// Tokio's own socket also reports that it is writable again, after each datagram that it has sent. For a follower, that
 /// would be one of five system calls for a heartbeat.
-#[expect(deprecated, reason = "`AsyncFd::register` is unsafe, and `with_interest` is sound for an owned descriptor")]
+#[allow(deprecated, reason = "`AsyncFd::register` is unsafe, and `with_interest` is sound for an owned descriptor")]
 fn register(socket: net::UdpSocket) -> io::Result<AsyncFd<net::UdpSocket>> {
     AsyncFd::with_interest(socket, Interest::READABLE)
 }
