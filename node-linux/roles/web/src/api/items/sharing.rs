@@ -7,16 +7,21 @@
 use std::{
     mem,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
 };
 
 use futures_util::future::BoxFuture;
 use symphony_adapters::task;
 use symphony_model::{api::receipt::Receipt, item::weight::Weight, records::Token};
 use symphony_store::{DatabaseError, MessageBatch};
-use tokio::sync::oneshot;
+use tokio::{sync::oneshot, time::timeout};
 
 /// The heaviest request that shares: about fifty readings. It is copied, and a larger one has little to gain.
 const SHARED_MAX: Weight = Weight { bytes: 32 * 1024, values: 4_000 };
+
+/// Longest wait for the turn. If the database is blocked, each request then meets its own timeout, and not also those of
+/// the others.
+const TURN_WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// A receipt for each message of a batch, in the same order.
 type Stored = Result<Vec<Receipt>, DatabaseError>;
@@ -67,9 +72,9 @@ impl SharedWrites {
         fence: Token,
         write: impl FnOnce(MessageBatch) -> BoxFuture<'static, Stored>,
     ) {
-        let _turn = self.turn.lock().await;
+        let turn = timeout(TURN_WAIT_MAX, self.turn.lock()).await;
         let mut group: Vec<_> = self.waiting().extract_if(.., |waiting| waiting.fence == fence).collect();
-        group.retain(|waiting| !waiting.result.is_closed());
+        group.retain(|waiting| turn.is_ok() && !waiting.result.is_closed());
 
         if group.len() <= 1 {
             if let Some(Waiting { batch, result, .. }) = group.pop() {
@@ -176,6 +181,14 @@ mod tests {
     async fn a_request_of_a_former_term_is_not_stored_with_the_others() {
         let results = send_together(&[(FENCE, &["a"]), (FORMER, &["b"]), (FENCE, &["c"])], Weight::default()).await;
         assert_eq!(results.of_requests, [stored(&["a"]), None, stored(&["c"])]);
+    }
+
+    #[tokio::test]
+    async fn a_request_does_not_wait_for_one_that_is_stuck() {
+        let writes = Arc::new(SharedWrites::default());
+        let _stuck = writes.turn.lock().await;
+        let write = |_| -> BoxFuture<'static, Stored> { Box::pin(async { Ok(Vec::new()) }) };
+        assert!(writes.store(&FENCE, MessageBatch::default(), write).await.is_ok());
     }
 
     #[tokio::test]
