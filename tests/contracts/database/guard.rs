@@ -213,7 +213,7 @@ async fn filled(url: &str) -> (Database, AnyConnection) {
                 INSERT INTO item_moves VALUES ('a', 'b', 'i', 1, 0); INSERT INTO told_news VALUES ('s', 'r', 1, '{}', 1); \
                 INSERT INTO late_changes (arrival, is_late, place, item_id, site, at_ms, stored_at_ms) VALUES (1, 1, 0, 'i', 's', 1, 1); \
                 INSERT INTO erasure_barriers VALUES ('k', 1, 't'); INSERT INTO erased_changes VALUES (9, 1); \
-                INSERT INTO silences VALUES ('r', 's', 'i', 1); INSERT INTO search_segments VALUES (1, 0, NULL, NULL); \
+                INSERT INTO silences VALUES ('r', 's', 'i', 1); INSERT INTO search_segments VALUES (1, 0, 1, NULL, NULL); \
                 INSERT INTO search_parts SELECT 1, content FROM files; \
                 INSERT INTO tracked_products VALUES ('n', 'u', 's', NULL, 0, '{}', '{}', '{}')";
     as_leader(url, &leader.token, rows).await;

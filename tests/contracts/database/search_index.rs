@@ -19,6 +19,8 @@ use super::{
 promises! {
     quick: [
         an_item_is_found_after_the_clock_was_set_back,
+        an_item_is_found_that_the_last_release_has_stored_within_a_segment,
+        a_negative_zero_is_found_as_zero,
         nothing_is_indexed_before_its_rest_or_by_a_former_leader,
         an_old_row_is_found_by_the_text_that_completes_it,
         an_erasure_leaves_nothing_in_the_index,
@@ -130,6 +132,35 @@ async fn an_item_is_found_after_the_clock_was_set_back(url: String) {
     store(&database, &token, with_words("kettle", "Kettle", "name", 1)).await;
     assert_eq!(found(&database, "kettle", "", "").await, ["kettle"]);
     assert_eq!(found(&database, "lamp", "", "").await.len(), SEGMENT);
+}
+
+async fn an_item_is_found_that_the_last_release_has_stored_within_a_segment(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let mut indexer = SearchIndexer::default();
+    store_lamps(&database, &token, 1).await;
+    indexer.run(&database, &token, Duration::ZERO).await.unwrap();
+    let indexed = segments(&url).await;
+
+    let next = leader(token.term + 1, 2);
+    promote(&database, &next).await;
+    indexer.run(&database, &next.token, Duration::ZERO).await.unwrap();
+    assert_eq!(segments(&url).await, indexed, "a new leader keeps the index");
+    let behind_the_clock = "UPDATE items SET search_text = 'kettle', term = term + 1 WHERE id = 'lamp-0'";
+    as_leader(&url, &next.token, behind_the_clock).await;
+
+    let last = leader(token.term + 2, 1);
+    promote(&database, &last).await;
+    indexer.run(&database, &last.token, Duration::ZERO).await.unwrap();
+    assert_eq!(found(&database, "kettle", "", "").await, ["lamp-0"]);
+}
+
+async fn a_negative_zero_is_found_as_zero(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let frost = Item { id: "frost".into(), fields: [("celsius".to_owned(), json!(-0.0))].into(), ..item(0) };
+    store(&database, &token, frost).await;
+    store_lamps(&database, &token, 1).await;
+    index(&database, &token).await;
+    assert_eq!(found(&database, "", "celsius", "0.0").await, ["frost"]);
 }
 
 async fn nothing_is_indexed_before_its_rest_or_by_a_former_leader(url: String) {

@@ -15,6 +15,8 @@ CREATE TABLE search_segments (
     number BIGINT PRIMARY KEY,
     -- How many items it lists.
     len BIGINT NOT NULL,
+    -- The term in which it was built.
+    term BIGINT NOT NULL,
     -- The `stored_at_ms` and the `id` of the last of them. A segment without these is dropped, and waits to be deleted.
     last_at_ms BIGINT,
     last_id TEXT COLLATE "C"

@@ -14,6 +14,8 @@ CREATE TABLE search_segments (
     number INTEGER PRIMARY KEY,
     -- How many items it lists.
     len INTEGER NOT NULL,
+    -- The term in which it was built.
+    term INTEGER NOT NULL,
     -- The `stored_at_ms` and the `id` of the last of them. A segment without these is dropped, and waits to be deleted.
     last_at_ms INTEGER,
     last_id TEXT

@@ -16,6 +16,10 @@ use crate::search::segments::{self, Place, Segment};
 /// Most matches that a lookup returns. They are spread over the table, while the items of a window are next to each other.
 const MATCHES_MAX: usize = 2_000;
 
+/// Most candidates that a lookup compares with the filter, which takes about half a second. A field that all items have
+/// makes them all candidates, if the filter's other conditions have no keys.
+const CANDIDATES_MAX: usize = 100_000;
+
 /// Most keys that are looked up. Each costs one row of each segment.
 const KEYS_MAX: usize = 24;
 
@@ -54,15 +58,17 @@ impl<'a> Lookup<'a> {
         Ok(self.candidates.len() > MATCHES_MAX)
     }
 
-    /// Returns the ids of all matches, of any site; none if there are too many.
+    /// Returns the ids of all matches, of any site; none if they or their candidates are too many.
     pub(super) async fn finish(mut self, session: &mut Session) -> Result<Option<BTreeSet<String>>, DatabaseError> {
         let mut matches = BTreeSet::from_iter(self.matches_in_tail(session).await?);
-        while matches.len() <= MATCHES_MAX {
+        let mut compared_len = 0;
+        while matches.len() <= MATCHES_MAX && compared_len <= CANDIDATES_MAX {
             self.read_candidates(session).await?;
             if self.candidates.is_empty() {
                 return Ok(Some(matches));
             }
             let some = self.candidates.split_off(self.candidates.len().saturating_sub(MATCHES_MAX + 1));
+            compared_len += some.len();
             matches.extend(self.matches_among(session, &some).await?);
         }
         Ok(None)
@@ -112,7 +118,8 @@ impl<'a> Lookup<'a> {
 /// Returns up to [`KEYS_MAX`] keys that each match has. Every condition gives some, because any of them may be the rare one.
 fn keys(filter: &Filter) -> Vec<Key> {
     // The value has a line of its own in the item's text. With the two line breaks, even one letter has a key.
-    let value = filter.value_in_text().map(|value| format!("\n{value}\n"));
+    // The databases read -0.0 as 0.0, so that value may not begin its line.
+    let value = filter.value_in_text().map(|value| format!("{}{value}\n", if value == "0.0" { "" } else { "\n" }));
     let mut by_condition: Vec<Vec<Key>> =
         filter.words.iter().chain(&value).map(|text| Key::from_text(text).collect()).collect();
     by_condition.extend(filter.field.iter().map(|name| Key::from_names(name).collect()));

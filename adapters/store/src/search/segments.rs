@@ -12,6 +12,7 @@
 //!
 //! One rule keeps this right: whoever writes a text at a time that a segment covers must [drop](drop_from) that segment, and
 //! all after it. That is rare. It happens when the database's clock is set back, and when old rows are completed.
+//! Release 0.2.7 does not know the rule, so each leader also looks for items from a later term than their segment.
 //!
 //! An inverted index of the database, such as GIN or FTS5, took 70 µs or more for an item: twice the rest of its write.
 
@@ -33,7 +34,8 @@ use crate::write::Write;
 const SEGMENT_SIZE_MAX: usize = 4 * 1024 * 1024;
 
 const ALL: &str = "
-    SELECT number, len, last_at_ms, last_id FROM search_segments WHERE last_at_ms IS NOT NULL ORDER BY last_at_ms, last_id";
+    SELECT number, len, term, last_at_ms, last_id FROM search_segments
+    WHERE last_at_ms IS NOT NULL ORDER BY last_at_ms, last_id";
 
 /// The first `$5` items after one place, and up to another.
 const RANGE: &str = "
@@ -44,7 +46,7 @@ const HAS_OLD_ROWS: &str =
 
 const NEXT_NUMBER: &str = "SELECT COALESCE(MAX(number), 0) + 1 FROM search_segments";
 
-const INSERT: &str = "INSERT INTO search_segments (number, len, last_at_ms, last_id) VALUES ($1, $2, $3, $4)";
+const INSERT: &str = "INSERT INTO search_segments (number, len, term, last_at_ms, last_id) VALUES ($1, $2, $3, $4, $5)";
 
 /// Each row of `$1` has the address of a part, and the start and the length of its content in `$2`.
 const INSERT_PARTS: &str = "
@@ -72,6 +74,8 @@ const DELETE_PARTS: &str = "DELETE FROM search_parts WHERE address >= $1 AND add
 pub struct SearchIndexer {
     /// How many segments the latest merge has left.
     merged_len: usize,
+    /// The term of that merge.
+    merged_term: u64,
 }
 
 /// A segment that is not dropped.
@@ -80,6 +84,7 @@ pub(super) struct Segment {
     pub(super) number: i64,
     /// How many items it lists. Some may have moved on, or be erased.
     len: usize,
+    term: u64,
     last_at_ms: i64,
     last_id: String,
 }
@@ -95,6 +100,8 @@ pub(super) struct Place<'a> {
 struct Size {
     len: usize,
     bytes: usize,
+    /// The latest term in which one of them was written.
+    term: u64,
 }
 
 /// What a new segment is made of.
@@ -128,9 +135,10 @@ impl SearchIndexer {
 
         // A merge looks at all items. Waiting for half as many new segments makes that a constant cost for each write.
         self.merged_len = self.merged_len.min(segments.len());
-        if segments.len() > self.merged_len + self.merged_len / 2 {
+        if segments.len() > self.merged_len + self.merged_len / 2 || token.term != self.merged_term {
             merge(store, token, &segments).await?;
             self.merged_len = read(&mut store.session().await?).await?.len();
+            self.merged_term = token.term;
         }
         delete_dropped(store, token).await
     }
@@ -185,26 +193,39 @@ pub(crate) async fn purge(store: &Store, token: &Token) -> Result<(), DatabaseEr
 async fn next_len(session: &mut Session, segments: &[Segment], before_ms: i64) -> Result<Option<usize>, DatabaseError> {
     let after = Place::after(segments);
     let until = Place::before(before_ms);
-    let mut size = measure(session, &after, &until, SEGMENT_LEN_MAX).await?;
-    if size.fits() && size.len < SEGMENT_LEN_MAX {
-        return Ok(None);
+    let size = measure(session, &after, &until, SEGMENT_LEN_MAX).await?;
+    if size.fits() {
+        return Ok(Some(size.len).filter(|len| *len == SEGMENT_LEN_MAX));
     }
-    while !size.fits() && size.len > 1 {
-        // A tenth of reserve usually ends the loop at once.
-        let len = size.len * (SEGMENT_SIZE_MAX / 1024 * 9 / 10) / (size.bytes / 1024);
-        size = measure(session, &after, &until, len.max(1)).await?;
+
+    // A binary search for the most items that fit. One item makes a segment whatever its size is.
+    let mut fitting = 1;
+    let mut too_many = size.len;
+    while fitting + 1 < too_many {
+        let len = fitting.midpoint(too_many);
+        if measure(session, &after, &until, len).await?.fits() { fitting = len } else { too_many = len }
     }
-    Ok(Some(size.len))
+    Ok(Some(fitting))
 }
 
-/// Drops the segments that have lost all their items, and joins neighbours whose items fit into one.
+/// Drops the segments that have lost all their items, and joins neighbours whose items fit into one. If a segment lacks an
+/// item of its range, it only drops that one and those after it.
 async fn merge(store: &Store, token: &Token, segments: &[Segment]) -> Result<(), DatabaseError> {
-    let mut sizes = present_sizes(store, segments).await?.into_iter().peekable();
+    let sizes = present_sizes(store, segments).await?;
+    let lacks_item = |(segment, size): &(&Segment, &Size)| size.term > segment.term || size.len > segment.len;
+    if let Some((segment, _)) = segments.iter().zip(&sizes).find(lacks_item) {
+        let mut write = store.write(token).await?;
+        history::lock(&mut write).await?;
+        drop_from(&mut write, segment.last_at_ms).await?;
+        return write.commit().await;
+    }
+
+    let mut sizes = sizes.into_iter().peekable();
     let mut rest = segments;
     while let Some(mut total) = sizes.next() {
         // An empty segment joins only empty ones. A full neighbour would be built again for nothing.
         let is_empty = total.len == 0;
-        let sum = |one: Size, other: &Size| Size { len: one.len + other.len, bytes: one.bytes + other.bytes };
+        let sum = |one: Size, other: &Size| Size { len: one.len + other.len, bytes: one.bytes + other.bytes, ..one };
         let mut count = 1;
         while let Some(size) = sizes.next_if(|size| (size.len == 0) == is_empty && sum(total, size).fits()) {
             total = sum(total, &size);
@@ -224,7 +245,7 @@ async fn present_sizes(store: &Store, segments: &[Segment]) -> Result<Vec<Size>,
     let mut after = Place::after(&[]);
     for segment in segments.chunks(1) {
         let until = Place::after(segment);
-        sizes.push(measure(&mut store.session().await?, &after, &until, SEGMENT_LEN_MAX).await?);
+        sizes.push(measure(&mut store.session().await?, &after, &until, SEGMENT_LEN_MAX + 1).await?);
         after = until;
     }
     Ok(sizes)
@@ -237,8 +258,8 @@ async fn measure(
     len: usize,
 ) -> Result<Size, DatabaseError> {
     let select = format!(
-        "SELECT COUNT(*) AS len, CAST(COALESCE(SUM(bytes), 0) AS BIGINT) AS bytes
-        FROM (SELECT octet_length(search_text) + {} AS bytes {RANGE}) AS sizes",
+        "SELECT COUNT(*) AS len, CAST(COALESCE(SUM(bytes), 0) AS BIGINT) AS bytes, COALESCE(MAX(term), 0) AS term
+        FROM (SELECT octet_length(search_text) + {} AS bytes, term {RANGE}) AS sizes",
         session.dialect.fields_size
     );
     Ok(session.run_composed(select, range(after, until, len)?).await?.first()?.unwrap_or_default())
@@ -285,7 +306,7 @@ fn segments_before<'a>(segments: &'a [Segment], group: &[Segment]) -> Option<&'a
 async fn insert(write: &mut Write, documents: Vec<Document>) -> Result<(), DatabaseError> {
     let Some(last) = documents.last() else { return Ok(()) };
     let number: i64 = write.session.run(NEXT_NUMBER, &[]).await?.value()?.unwrap_or_default();
-    write.session.run(INSERT, &[&number, &documents.len(), &last.stored_at_ms, &last.id]).await?;
+    write.session.run(INSERT, &[&number, &documents.len(), &write.term, &last.stored_at_ms, &last.id]).await?;
 
     let parts = task::blocking(move || postings::build(number, &documents)).await;
     let parts = parts.map_err(|error| DatabaseError::Unavailable(format!("the index cannot be built: {error}")))??;
