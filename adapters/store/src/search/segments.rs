@@ -10,7 +10,7 @@
 //! |  segment 4  |  segment 2  |  segment 3  | tail …      stored_at_ms ─▶
 //! ```
 //!
-//! One rule keeps this right: whoever writes a text at a time that a segment covers must [drop](drop_from) that segment, and
+//! A transaction that writes a text at a time that a segment covers must [drop](drop_from) that segment, and
 //! all after it. That is rare. It happens when the database's clock is set back, and when old rows are completed.
 //! Release 0.2.7 does not know the rule, so each leader also looks for items from a later term than their segment.
 //!
@@ -198,7 +198,7 @@ async fn next_len(session: &mut Session, segments: &[Segment], before_ms: i64) -
         return Ok(Some(size.len).filter(|len| *len == SEGMENT_LEN_MAX));
     }
 
-    // A binary search for the most items that fit. One item makes a segment whatever its size is.
+    // A binary search for the most items that fit. A single item of any size makes a segment.
     let mut fitting = 1;
     let mut too_many = size.len;
     while fitting + 1 < too_many {
