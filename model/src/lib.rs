@@ -29,6 +29,7 @@ pub mod item;
 pub mod lease;
 pub mod letter_code;
 pub mod listing;
+pub mod lists;
 pub mod notice;
 pub mod number;
 pub mod oauth_fault;

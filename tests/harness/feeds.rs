@@ -3,8 +3,8 @@
 pub mod supplier;
 
 use sha2::{Digest as _, Sha256};
+use symphony_model::lists::PriceList;
 use symphony_model::{feed::ListState, records::NewFile};
-use symphony_prices::lists::PriceList;
 use symphony_store::Store;
 use symphony_test_support::until;
 

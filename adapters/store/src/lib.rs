@@ -10,8 +10,8 @@
 //! - `fence::ownership`: which cluster the database belongs to.
 //! - `alerts::raised`, `prices::watchlist::after_check`: which of several alerts about one change are kept or merged.
 //! - `alerts::bundle`: how many alerts share a mail.
-//! - `prices::lists::queue`: which list is read next.
-//! - `prices::lists::resumption`: which items come back with a feed that is added again.
+//! - `lists::queue`: which list is read next.
+//! - `lists::resumption`: which items come back with a feed that is added again.
 //!
 //! An item passes these files on its way to a mail. Only offers, lists and tracked products need those in the last column.
 //!
@@ -166,24 +166,24 @@ mod files {
     pub(crate) mod places;
 }
 
+/// The files of feeds, whose rows become items.
+mod lists {
+    pub(crate) mod findings;
+    pub(crate) mod last;
+    pub(crate) mod links;
+    pub(crate) mod queue;
+    pub(crate) mod removed_feed;
+    mod resumption;
+    pub(crate) mod steps;
+    mod versions;
+}
+
 /// What only the price tracker needs.
 mod prices {
     mod falls;
     mod former_prices;
     pub(crate) mod offers;
     pub(crate) mod watches;
-
-    /// Suppliers' price lists.
-    pub(crate) mod lists {
-        pub(crate) mod findings;
-        pub(crate) mod last;
-        pub(crate) mod links;
-        pub(crate) mod queue;
-        pub(crate) mod removed_feed;
-        mod resumption;
-        pub(crate) mod steps;
-        mod versions;
-    }
 
     /// The items of several sites that are one product, and the shops behind them.
     pub(crate) mod products {
@@ -273,16 +273,16 @@ pub use self::{
     files::dead::cut_reason,
     heavy::{HeavyPermit, with_heavy_permit},
     items::{batch::MessageBatch, messages::Attempt, trial::TrialScope},
+    lists::{
+        links::FailingLink,
+        queue::{FetchedFile, NextList},
+        steps::ListStep,
+    },
     mails::{
         channels::{MAIL_SERVER, ReceiverSettings},
         stuck::StuckNotices,
     },
     prices::{
-        lists::{
-            links::FailingLink,
-            queue::{FetchedFile, NextList},
-            steps::ListStep,
-        },
         products::matches::MatchChoice,
         watchlist::{
             edit::ProductEdit,

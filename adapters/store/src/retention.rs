@@ -13,8 +13,8 @@ use std::time::Duration;
 use symphony_adapters::sql::DatabaseError;
 use symphony_model::records::{Deleted, Expired, Retention, Token};
 
+use crate::lists::queue::FetchedFile;
 use crate::mails::outbox::is_asked_for;
-use crate::prices::lists::queue::FetchedFile;
 use crate::query::session::Parameters;
 use crate::query::sweep::{Sweep, sweep};
 use crate::query::value::{self, Values};

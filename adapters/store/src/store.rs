@@ -4,7 +4,7 @@ use std::{collections::HashSet, fmt, sync::Arc, time::Duration};
 
 use futures_util::future::BoxFuture;
 use symphony_adapters::sql::{Database, DatabaseError, Lock};
-use symphony_prices::comparison::offer_table::OfferTable;
+use symphony_prices_model::comparison::offer_table::OfferTable;
 use tokio::{
     sync::{Mutex, Notify, watch},
     time::{Instant, timeout},

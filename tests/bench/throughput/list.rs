@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use serde::Serialize;
-use symphony_prices::lists::ListEffect;
+use symphony_model::lists::ListEffect;
 
 use super::{pages, stage::Stage};
 use crate::{

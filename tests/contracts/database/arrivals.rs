@@ -2,6 +2,7 @@
 
 use serde_json::json;
 use sqlx::{AnyConnection, Connection as _};
+use symphony_model::lists::LastList;
 use symphony_model::{
     alert::{FractionLimit, Rule, Rules},
     change::reading::LIST_READER,
@@ -9,7 +10,6 @@ use symphony_model::{
     feed::{FeedSettings, ListState},
     records::{FileState, NewFile, Token},
 };
-use symphony_prices::lists::LastList;
 use symphony_store::{ListStep, Store};
 
 use super::{

@@ -1,12 +1,12 @@
 //! The schema's triggers refuse unfenced writes. These tests bypass the adapter and use plain SQL.
 
 use sqlx::{AnyConnection, AssertSqlSafe, Connection};
+use symphony_model::lists::LastList;
 use symphony_model::{
     alert::{Event, Rules, Watch},
     feed::{FeedSettings, link::ListLink},
     records::{Counts, Outcome, Token},
 };
-use symphony_prices::lists::LastList;
 use symphony_store::{FetchedFile, Store};
 use symphony_tests::database::Database;
 

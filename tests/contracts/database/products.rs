@@ -10,7 +10,7 @@ use symphony_model::{
     records::{Incoming, Token},
     run::{RunFinding, RunMessage, RunResult, UnreadItem},
 };
-use symphony_prices::comparison::{ComparedProduct, ComparisonSelection};
+use symphony_prices_model::comparison::{ComparedProduct, ComparisonSelection};
 use symphony_store::{MatchChoice, Store};
 
 use super::{

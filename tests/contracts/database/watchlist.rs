@@ -13,7 +13,7 @@ use symphony_model::{
         product::{Identity, ProblemCause, ProductResult},
     },
 };
-use symphony_prices::watchlist::{HealthNotice, ProductAlert, ProductView, TrackedSite};
+use symphony_prices_model::watchlist::{HealthNotice, ProductAlert, ProductView, TrackedSite};
 use symphony_store::{Bundle, ProductEdit, ProductRun, ProductSet, ProductTexts, Products, RunReport, Store};
 use symphony_tests::database::Database;
 

@@ -17,7 +17,7 @@ use symphony_model::{
     update::{Raised, Update},
     work::{Ended, Poll, Running, SiteRef},
 };
-use symphony_prices::watchlist::{Check, History, Product, StoredFacts, TrackedSite};
+use symphony_prices_model::watchlist::{Check, History, Product, StoredFacts, TrackedSite};
 
 use super::{
     oracle::Record,

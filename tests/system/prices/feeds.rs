@@ -4,13 +4,13 @@ use libtest_mimic::Trial;
 use reqwest::StatusCode;
 use serde_json::json;
 use sqlx::{AnyConnection, AssertSqlSafe, Connection as _};
+use symphony_model::lists::PriceList;
 use symphony_model::{
     change::{ChangeKind, ChangeQuery},
     feed::ListState,
     listing::ItemSelection,
     records::{Expired, FileState},
 };
-use symphony_prices::lists::PriceList;
 use symphony_test_support::{until, until_count};
 use symphony_tests::{
     cluster::{Cluster, TOKEN},

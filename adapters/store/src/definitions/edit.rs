@@ -13,7 +13,7 @@ use symphony_model::{
 
 use crate::changes::history;
 use crate::definitions::rows::{self, Row};
-use crate::prices::lists::removed_feed;
+use crate::lists::removed_feed;
 use crate::query::value;
 use crate::store::Store;
 use crate::write::Write;

@@ -1,12 +1,12 @@
 //! Erases what other tables repeat of an item or a source: summaries, examples and notes.
 
 use symphony_adapters::sql::DatabaseError;
+use symphony_model::lists::LastList;
 use symphony_model::{erasure::Target, run::RunResult};
-use symphony_prices::lists::LastList;
 
 use super::job::Steps;
+use crate::lists::last;
 use crate::notices::muted_limits;
-use crate::prices::lists::last;
 use crate::query::value;
 use crate::write::Write;
 

@@ -10,8 +10,8 @@ use symphony_model::{
     records::Token,
 };
 
+use crate::lists::last;
 use crate::notices::{lifecycle, receivers};
-use crate::prices::lists::last;
 use crate::store::Store;
 
 const WITH_PERCENTAGES: &str = r#"SELECT feed, list FROM last_lists WHERE list LIKE '%"percentages":%' ORDER BY feed"#;

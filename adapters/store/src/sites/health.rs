@@ -8,7 +8,7 @@ use symphony_model::{
     health::{Condition, HealthFacts},
     run::RunResult,
 };
-use symphony_prices::watchlist::ProductSummary;
+use symphony_prices_model::watchlist::ProductSummary;
 
 use crate::query::session::Session;
 use crate::query::value::{self, Values};

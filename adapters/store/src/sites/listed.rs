@@ -9,7 +9,7 @@ use symphony_model::{
 
 use crate::changes::history;
 use crate::definitions::rows::Row;
-use crate::prices::lists::findings;
+use crate::lists::findings;
 use crate::query::{cursor, value};
 use crate::sites::runs;
 use crate::store::Store;

@@ -9,7 +9,7 @@ use symphony_model::{
     run::{RunResult, SiteRuns},
 };
 
-use crate::prices::lists::findings;
+use crate::lists::findings;
 use crate::store::Store;
 
 /// Returns the names of the sites that have items. The recursion jumps along the index instead of reading all items.

@@ -6,8 +6,8 @@ mod sheet;
 use std::ops::ControlFlow;
 
 use bytes::Bytes;
+use symphony_model::lists::{FeedMemory, KeptEncoding, KeylessRows, ListReading, ListReport, ListSample, RowProblem};
 use symphony_model::{feed::FeedSettings, item::Item, number::NumberColumns};
-use symphony_prices::lists::{FeedMemory, KeptEncoding, KeylessRows, ListReading, ListReport, ListSample, RowProblem};
 use time::OffsetDateTime;
 
 use self::sheet::Sheet;

@@ -1,4 +1,4 @@
-//! Describes the shape of a list, by which [`symphony_prices::lists::judge`] compares it with the last one.
+//! Describes the shape of a list, by which [`symphony_model::lists::judge`] compares it with the last one.
 
 pub(crate) mod end;
 pub(crate) mod price_columns;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use symphony_model::lists::ListReport;
 use symphony_model::{feed::ColumnRole, text::with_separators};
-use symphony_prices::lists::ListReport;
 
 /// What is doubtful about a row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use symphony_feed::{Scope, check};
 use symphony_model::item::Item;
-use symphony_prices::lists::ListReport;
+use symphony_model::lists::ListReport;
 
 use crate::reading;
 

@@ -7,7 +7,7 @@ use std::ops::ControlFlow;
 use proptest::prelude::*;
 use serde_json::json;
 use symphony_feed::{Scope, check_next};
-use symphony_prices::lists::FeedMemory;
+use symphony_model::lists::FeedMemory;
 
 use crate::reading::{assert_plain, read, read_next, read_with};
 

@@ -3,11 +3,11 @@
 use std::ops::ControlFlow;
 
 use symphony_feed::{CheckedList, Scope, StoredItems, check, check_changes};
+use symphony_model::lists::FeedMemory;
 use symphony_model::{
     feed::FeedSettings,
     item::{Fingerprint, Item},
 };
-use symphony_prices::lists::FeedMemory;
 
 fn items(list: &mut CheckedList, after: u32) -> Vec<Item> {
     let mut items = Vec::new();

@@ -3,7 +3,7 @@
 use encoding_rs::{GBK, SHIFT_JIS, UTF_8, WINDOWS_1251, WINDOWS_1252};
 use serde_json::json;
 use symphony_feed::{Scope, check_next};
-use symphony_prices::lists::{FeedMemory, KeptEncoding, ListReading};
+use symphony_model::lists::{FeedMemory, KeptEncoding, ListReading};
 
 use crate::reading::{Read, all_items};
 

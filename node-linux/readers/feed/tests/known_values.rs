@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use rand::{RngExt as _, SeedableRng as _, rngs::SmallRng, seq::IndexedRandom as _};
 use serde_json::json;
+use symphony_model::lists::FeedMemory;
 use symphony_model::{
     alert::{LimitSearch, LimitSources, MutedCause, MutedLimits, MutedSearch, NumberLimit, Rule, Rules},
     change::MessageKind,
@@ -15,7 +16,6 @@ use symphony_model::{
     table::Cell,
     update::Update,
 };
-use symphony_prices::lists::FeedMemory;
 
 use crate::reading::{Read, read_next};
 

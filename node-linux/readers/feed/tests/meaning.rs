@@ -3,7 +3,7 @@
 // Helpers of tests may panic.
 
 use serde_json::json;
-use symphony_prices::lists::FeedMemory;
+use symphony_model::lists::FeedMemory;
 
 use crate::reading::{Read, TODAY_MS, assert_plain, read, read_at, read_next, read_with};
 

@@ -1,8 +1,8 @@
 //! The numbers in columns other than the price.
 
 use serde_json::json;
+use symphony_model::lists::{FeedMemory, LastList, ListReading};
 use symphony_model::{feed::ExportCells, number::JudgedUnit, table::Cell};
-use symphony_prices::lists::{FeedMemory, LastList, ListReading};
 
 use crate::reading::{Read, read, read_next};
 

@@ -13,7 +13,7 @@ use rust_xlsxwriter::{ExcelDateTime, Format, Workbook};
 use serde_json::{Value, json};
 use symphony_feed::{Scope, check_next};
 use symphony_model::item::Item;
-use symphony_prices::lists::{FeedMemory, ListReport};
+use symphony_model::lists::{FeedMemory, ListReport};
 
 use crate::reading::all_items;
 

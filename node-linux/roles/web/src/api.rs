@@ -10,6 +10,7 @@ mod erasures;
 pub(crate) mod failure;
 pub(crate) mod fault_mails;
 pub(crate) mod files;
+pub(crate) mod held_lists;
 mod item_removal;
 pub(crate) mod items;
 pub(crate) mod previews;
@@ -17,6 +18,7 @@ pub(crate) mod replicas;
 mod runs;
 pub(crate) mod settings;
 mod status;
+pub(crate) mod uploads;
 mod work;
 
 use std::sync::LazyLock;
@@ -34,7 +36,7 @@ use symphony_store::Store;
 
 use crate::{
     WebState, managers,
-    prices::api::{comparison, held_lists, imports, uploads, watches, watchlist},
+    prices::api::{comparison, imports, watches, watchlist},
 };
 
 /// The OpenAPI document of a web node.

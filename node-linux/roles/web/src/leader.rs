@@ -3,6 +3,7 @@
 pub(crate) mod clock;
 pub(crate) mod definitions;
 pub(crate) mod erasure;
+pub(crate) mod lists;
 pub(crate) mod migration;
 pub(crate) mod muted_limits;
 pub(crate) mod outbox;

@@ -35,6 +35,7 @@ mod runs;
 mod schedule;
 mod server;
 mod state;
+mod stored_file;
 mod ticks;
 mod ui;
 mod writes;

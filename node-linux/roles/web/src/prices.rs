@@ -2,11 +2,9 @@
 //!
 //! - `api`, `leader`, `ui`: its routes, its tasks and its pages. The crate's modules of the same names mount and start them.
 //! - `watchlist`: puts the tracked products together. `cadences`: the rounds in which they are checked.
-//! - `stored_file`: reads the file of a list.
 
 pub(crate) mod api;
 pub(crate) mod cadences;
 pub(crate) mod leader;
-pub(crate) mod stored_file;
 pub(crate) mod ui;
 pub(crate) mod watchlist;

@@ -9,7 +9,7 @@ use symphony_model::{
     run::{RunMessage, RunResult},
     schedule::SiteSchedule,
 };
-use symphony_prices::watchlist::{HealthNotice, ProductView};
+use symphony_prices_model::watchlist::{HealthNotice, ProductView};
 use symphony_store::{DatabaseError, ProductRun, Products, RunReport, Store};
 
 use crate::{alerting::Alerting, definitions::Defined};

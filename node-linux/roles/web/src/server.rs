@@ -20,8 +20,8 @@ use super::WebState;
 use crate::{
     api,
     background::{config_sync, database_health, general_settings, row_counts},
-    leader::{clock, definitions, erasure, migration, muted_limits, outbox, retention, search_index},
-    prices::leader::{price_lists, watchlist},
+    leader::{clock, definitions, erasure, lists, migration, muted_limits, outbox, retention, search_index},
+    prices::leader::watchlist,
     ui::{self, Frames},
 };
 
@@ -43,7 +43,7 @@ pub async fn serve(
         task::spawn(search_index::run(web.clone())),
         task::spawn(config_sync::run(web.clone())),
         task::spawn(definitions::run(web.clone())),
-        task::spawn(price_lists::run(web.clone())),
+        task::spawn(lists::run(web.clone())),
         task::spawn(muted_limits::run(web.clone())),
         task::spawn(outbox::run(web.clone())),
         task::spawn(watchlist::run(web.clone())),

@@ -11,6 +11,7 @@ pub(crate) mod account;
 mod api_reference;
 pub(crate) mod forms;
 pub(crate) mod frame;
+pub(crate) mod lists;
 mod logout;
 mod status;
 mod stored_files;
@@ -25,7 +26,7 @@ use axum::{
     routing::{get, post},
 };
 use symphony_adapters::http::BodyLimit;
-use symphony_prices::comparison::ComparisonSelection;
+use symphony_prices_model::comparison::ComparisonSelection;
 use symphony_routes::export;
 use tokio_util::sync::CancellationToken;
 
@@ -34,6 +35,7 @@ use self::{
     account::{login, settings},
     forms::actions,
     frame::{assets, layout::Section, response::Page},
+    lists::{feeds, rows},
     status::{live::LivePage, problems},
     stored_files::files,
     stored_items::{changes, items},
@@ -42,7 +44,7 @@ use self::{
 };
 pub(super) use self::{forms::console::Console, frame::layout::Frames, widgets::time::in_own_zone};
 use super::WebState;
-use crate::prices::ui::{add, compare, feeds, import, price_list, same_product, watch_submit, watchlist};
+use crate::prices::ui::{add, compare, import, same_product, watch_submit, watchlist};
 
 /// Returns the routes of the pages that need only the database, and a redirect from `/`.
 pub(crate) fn routes(frames: Frames) -> Router<WebState> {
@@ -66,7 +68,7 @@ pub(crate) fn routes(frames: Frames) -> Router<WebState> {
         .merge(data)
         .route("/app/files", get(files::page))
         .route("/app/files/{sha256}", get(crate::api::files::content))
-        .route("/app/files/{sha256}/rows", get(price_list::page))
+        .route("/app/files/{sha256}/rows", get(rows::page))
         .merge(assets::routes())
         .merge(api_reference::routes())
         .route("/app/{*other}", get(not_found))

@@ -1,10 +1,10 @@
 //! The wording of what became of a price list, for its mail and its page.
 
+use symphony_model::lists::{EarlierLists, ListEffect, ListNews, PriceList};
 use symphony_model::{
     alert::Notice,
     feed::{ColumnRole, ListState},
 };
-use symphony_prices::lists::{EarlierLists, ListEffect, ListNews, PriceList};
 
 use crate::{
     Notices,
@@ -115,7 +115,7 @@ impl Notices {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
-    use symphony_prices::lists::ListReading;
+    use symphony_model::lists::ListReading;
 
     use super::*;
 

@@ -7,7 +7,7 @@ use symphony_model::{
     item::Item,
     run::{RunResult, product::ProblemCause},
 };
-use symphony_prices::watchlist::{HealthNotice, ProductView};
+use symphony_prices_model::watchlist::{HealthNotice, ProductView};
 
 use crate::{
     draft::{Draft, Entry, Note},

@@ -7,7 +7,7 @@ use symphony_model::{
     price::percent,
     stock::Stock,
 };
-use symphony_prices::watchlist::{Rating, Verdict};
+use symphony_prices_model::watchlist::{Rating, Verdict};
 
 use crate::{
     line::{Line, offers::new_stock},
@@ -122,7 +122,7 @@ fn seen_time(seen_ms: i64) -> String {
 
 #[cfg(test)]
 pub(crate) mod tests {
-    use symphony_prices::watchlist::PriceRange;
+    use symphony_prices_model::watchlist::PriceRange;
 
     use super::*;
 

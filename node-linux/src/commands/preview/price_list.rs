@@ -12,9 +12,9 @@ use bytes::Bytes;
 use symphony_adapters::direction::escape_marks;
 use symphony_config::{Config, PathPattern};
 use symphony_feed::{CheckedList, Scope};
+use symphony_model::lists::ListReport;
 use symphony_model::{feed::FeedSettings, text::fold};
 use symphony_notify::many;
-use symphony_prices::lists::ListReport;
 
 use super::PreviewOptions;
 use crate::{

@@ -14,7 +14,7 @@ use std::{
 
 use serde::Deserialize;
 use symphony_adapters::{sql::DatabaseError, task};
-use symphony_prices::comparison::{
+use symphony_prices_model::comparison::{
     ComparedProduct, Comparison, ComparisonSelection, SOURCES_MAX,
     columns::Columns,
     offer_table::{OfferTable, Position},

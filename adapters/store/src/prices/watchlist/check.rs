@@ -4,7 +4,7 @@
 
 use symphony_adapters::sql::DatabaseError;
 use symphony_model::{change::Change, item::Item};
-use symphony_prices::watchlist::{Check, ProductAlert};
+use symphony_prices_model::watchlist::{Check, ProductAlert};
 
 use crate::items::update;
 use crate::prices::offers;

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use symphony_adapters::sql::DatabaseError;
 use symphony_model::{item::Money, records::Token, run::product::ExpectedProduct};
-use symphony_prices::watchlist::{Product, TrackedSite};
+use symphony_prices_model::watchlist::{Product, TrackedSite};
 
 use crate::changes::history;
 use crate::prices::watchlist::row;

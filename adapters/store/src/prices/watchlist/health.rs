@@ -7,7 +7,7 @@ use symphony_model::{
     alert::{Recipients, Watch},
     notice::{KeyName, NoticeKind, Phase, Receiver, Subject},
 };
-use symphony_prices::watchlist::{
+use symphony_prices_model::watchlist::{
     OutageCheck, OutageReport, Outages, Product, ProductAlert, ProductRow, ProductSummary, ProductView, TrackedSite,
 };
 

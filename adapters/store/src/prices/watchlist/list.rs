@@ -8,7 +8,7 @@ use symphony_model::{
     alert::Watch,
     item::{Item, Money},
 };
-use symphony_prices::watchlist::{History, PriceStep, ProductRow};
+use symphony_prices_model::watchlist::{History, PriceStep, ProductRow};
 
 use crate::prices::products::matching;
 use crate::prices::watchlist::row;

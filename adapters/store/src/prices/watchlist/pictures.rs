@@ -2,7 +2,7 @@
 
 use symphony_adapters::sql::DatabaseError;
 use symphony_model::records::Token;
-use symphony_prices::watchlist::TrackedSite;
+use symphony_prices_model::watchlist::TrackedSite;
 
 use crate::changes::history;
 use crate::prices::watchlist::row;

@@ -8,7 +8,7 @@ use symphony_model::schedule::{
     SiteSchedule,
     round::{self, ResultTimes, RoundMember},
 };
-use symphony_prices::watchlist::TrackedSite;
+use symphony_prices_model::watchlist::TrackedSite;
 
 use crate::changes::history;
 use crate::prices::watchlist::run::Products;

@@ -8,7 +8,7 @@ use symphony_model::{
     change::{Change, ChangeQuery},
     item::{Item, weight::Weight},
 };
-use symphony_prices::watchlist::{Check, Product, StoredFacts, TrackedSite, strangers};
+use symphony_prices_model::watchlist::{Check, Product, StoredFacts, TrackedSite, strangers};
 
 use crate::changes::history::{self, First};
 use crate::items::update;

@@ -6,7 +6,7 @@ use symphony_model::{
     alert::{Notice, Rules},
     run::{RunMessage, RunResult},
 };
-use symphony_prices::watchlist::{HealthNotice, ProductView, TrackedSite};
+use symphony_prices_model::watchlist::{HealthNotice, ProductView, TrackedSite};
 
 /// The last message of a tracked product's run, and what its effects depend on.
 pub struct ProductRun<'a> {

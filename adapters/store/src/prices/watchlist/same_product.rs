@@ -8,7 +8,7 @@ use symphony_model::{
     item::Item,
     notice::{KeyName, Receiver, Subject},
 };
-use symphony_prices::watchlist::{HealthNotice, Product, ProductView, TrackedSite};
+use symphony_prices_model::watchlist::{HealthNotice, Product, ProductView, TrackedSite};
 
 use crate::mails::outbox::Receivers;
 use crate::notices::{lifecycle, receivers};

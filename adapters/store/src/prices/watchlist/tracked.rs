@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use symphony_adapters::sql::DatabaseError;
-use symphony_prices::watchlist::{Product, ProductHead, TrackedSite};
+use symphony_prices_model::watchlist::{Product, ProductHead, TrackedSite};
 
 use crate::query::session::Session;
 use crate::query::value;

@@ -7,7 +7,7 @@ use symphony_model::{
     notice::{KeyName, NoticeKey, Subject},
     records::Token,
 };
-use symphony_prices::watchlist::{Outage, TrackedSite};
+use symphony_prices_model::watchlist::{Outage, TrackedSite};
 
 use crate::changes::history;
 use crate::notices::lifecycle;

@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeMap, ops::ControlFlow};
 
+use symphony_model::lists::{ListReport, RowProblem, ShownRow};
 use symphony_model::{item::Item, stock::Stock};
-use symphony_prices::lists::{ListReport, RowProblem, ShownRow};
 
 use super::{CheckedList, sheet::Sheet};
 use crate::{

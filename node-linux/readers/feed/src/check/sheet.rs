@@ -6,7 +6,7 @@
 use std::collections::{BTreeSet, HashSet};
 
 use symphony_model::feed::{ALL_SHEETS, ColumnRole, FeedSettings};
-use symphony_prices::lists::{FeedMemory, ListReading, ListReport, ShownRow, outline::ListOutline};
+use symphony_model::lists::{FeedMemory, ListReading, ListReport, ShownRow, outline::ListOutline};
 
 use crate::{
     cell::Row,

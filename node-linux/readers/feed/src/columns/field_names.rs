@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, HashSet};
 
+use symphony_model::lists::{FeedMemory, HeadingField};
 use symphony_model::{feed::ColumnRole, text::fold};
-use symphony_prices::lists::{FeedMemory, HeadingField};
 
 use super::{key::Roles, roles::letter};
 

@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 
 use symphony_extract::locale::Sign;
 use symphony_model::feed::{ColumnRole, FeedSettings};
-use symphony_prices::lists::{EmptyKeyCells, FeedMemory};
+use symphony_model::lists::{EmptyKeyCells, FeedMemory};
 
 use super::{
     inference::{

@@ -18,7 +18,7 @@ mod profile;
 use std::cmp::Reverse;
 
 use symphony_model::feed::{ColumnRole, FeedSettings};
-use symphony_prices::lists::FeedMemory;
+use symphony_model::lists::FeedMemory;
 
 use self::profile::Profile;
 use super::{

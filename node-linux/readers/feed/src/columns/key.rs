@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, HashSet};
 
 use sha2::{Digest as _, Sha256};
 use symphony_model::feed::{ColumnRole, FeedSettings};
-use symphony_prices::lists::{EmptyKeyCells, FeedMemory, KeyColumn, ListKey};
+use symphony_model::lists::{EmptyKeyCells, FeedMemory, KeyColumn, ListKey};
 
 use super::{
     headings::Headings,

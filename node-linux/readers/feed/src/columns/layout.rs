@@ -12,11 +12,11 @@ use std::{
 };
 
 use symphony_extract::locale::Sign;
+use symphony_model::lists::{FeedMemory, HeadingField, ListColumn, ListReading};
 use symphony_model::{
     feed::{ColumnRole, FeedSettings},
     number::NumberColumns,
 };
-use symphony_prices::lists::{FeedMemory, HeadingField, ListColumn, ListReading};
 
 use self::number_columns::NumberSurvey;
 pub(crate) use self::number_columns::SeparatorEvidence;

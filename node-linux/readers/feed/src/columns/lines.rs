@@ -7,8 +7,8 @@
 
 use std::{borrow::Cow, ops::ControlFlow};
 
+use symphony_model::lists::EmptyKeyCells;
 use symphony_model::{feed::ColumnRole, stock::Stock};
-use symphony_prices::lists::EmptyKeyCells;
 
 use super::{
     headings::Headings,

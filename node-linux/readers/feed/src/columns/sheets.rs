@@ -15,8 +15,8 @@
 
 use std::ops::ControlFlow;
 
+use symphony_model::lists::FeedMemory;
 use symphony_model::{feed::FeedSettings, text::fold};
-use symphony_prices::lists::FeedMemory;
 
 use super::{
     headings::{self, Evidence, Headings, Score},

@@ -15,7 +15,7 @@
 //! | "Qty" (2, 1, 5) and "Total" | | |
 
 use symphony_model::feed::{ColumnRole, FeedSettings};
-use symphony_prices::lists::FeedMemory;
+use symphony_model::lists::FeedMemory;
 
 use super::{
     dates::names_availability,

@@ -18,7 +18,7 @@ pub(crate) struct Text {
 }
 
 impl Text {
-    /// Opens a file. `kept` is the feed's [encoding from an earlier release](symphony_prices::lists::KeptEncoding).
+    /// Opens a file. `kept` is the feed's [encoding from an earlier release](symphony_model::lists::KeptEncoding).
     pub(crate) fn open(mut source: Source, setting: Option<Charset>, kept: Option<Charset>) -> Result<Self, Refusal> {
         let charset = match setting {
             Some(setting) => setting,

@@ -17,7 +17,7 @@ mod variants;
 use std::collections::{BTreeMap, HashMap};
 
 use symphony_model::feed::{ColumnRole, FeedSettings};
-use symphony_prices::lists::FeedMemory;
+use symphony_model::lists::FeedMemory;
 
 use self::{envelope::Envelope, members::Member, records::Framing, survey::Survey, variants::Variants};
 use super::{

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use symphony_model::feed::FeedSettings;
-use symphony_prices::lists::FeedMemory;
+use symphony_model::lists::FeedMemory;
 
 use super::{
     archive::{self, Source},
@@ -115,7 +115,7 @@ impl Table {
         }
     }
 
-    /// See [`symphony_prices::lists::ListReading::has_variants`].
+    /// See [`symphony_model::lists::ListReading::has_variants`].
     pub(crate) fn has_variants(&self) -> bool {
         matches!(&self.format, Format::Json(records) if records.has_variants())
     }

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, ops::ControlFlow};
 
 use bytes::Bytes;
 use symphony_model::feed::FeedSettings;
-use symphony_prices::lists::FeedMemory;
+use symphony_model::lists::FeedMemory;
 
 use super::table::Table;
 use crate::refusal::Refusal;

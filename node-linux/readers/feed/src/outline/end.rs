@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use symphony_prices::lists::outline::ListEnd;
+use symphony_model::lists::outline::ListEnd;
 
 use super::quote;
 use crate::{

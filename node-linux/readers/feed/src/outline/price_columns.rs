@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use symphony_model::feed::{ColumnRole, FeedSettings};
-use symphony_prices::lists::outline::{PriceSource, Standing};
+use symphony_model::lists::outline::{PriceSource, Standing};
 
 use super::{EXAMPLES_MAX, stem};
 use crate::{

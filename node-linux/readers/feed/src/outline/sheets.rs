@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use symphony_prices::lists::outline::{PriceSource, Standing};
+use symphony_model::lists::outline::{PriceSource, Standing};
 
 use super::{EXAMPLES_MAX, quote, stem};
 use crate::{

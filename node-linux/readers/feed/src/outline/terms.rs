@@ -1,7 +1,7 @@
 //! Reads what titles and notes say about all prices, as in "Prices in EUR, excl. VAT".
 
 use symphony_extract::locale::Sign;
-use symphony_prices::lists::outline::{PriceTerm, TermSubject};
+use symphony_model::lists::outline::{PriceTerm, TermSubject};
 
 use crate::{
     cell::Row,

@@ -6,7 +6,7 @@ use std::borrow::Cow;
 
 use serde_json::{Value, json};
 use symphony_model::item::{Fingerprint, Item, Money};
-use symphony_prices::lists::ItemSummary;
+use symphony_model::lists::ItemSummary;
 
 use crate::columns::key::ItemId;
 

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use symphony_prices::lists::{ListSample, SampledRow};
+use symphony_model::lists::{ListSample, SampledRow};
 
 use super::{article::Article, duplicates::Keys, sampler::Sampler};
 use crate::{

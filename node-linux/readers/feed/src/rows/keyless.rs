@@ -1,6 +1,6 @@
 //! Collects the cells of a row without a usable key that may tell its item.
 
-use symphony_prices::lists::{KeylessRows, RowProblem};
+use symphony_model::lists::{KeylessRows, RowProblem};
 
 use crate::{
     cell::{Cell, Row},

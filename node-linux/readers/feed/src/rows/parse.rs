@@ -2,12 +2,12 @@
 
 use serde_json::Value;
 use symphony_extract::product;
+use symphony_model::lists::{EmptyKeyCells, RowProblem};
 use symphony_model::{
     feed::ColumnRole,
     item::{Item, Money},
     stock::Stock,
 };
-use symphony_prices::lists::{EmptyKeyCells, RowProblem};
 
 use super::{
     article::{Article, Field, Fields},

@@ -4,11 +4,11 @@ use std::{collections::BTreeMap, ops::ControlFlow};
 
 use serde_json::{Value, json};
 use symphony_feed::{StoredItems, check_changes};
+use symphony_model::lists::{FeedMemory, ItemComparison, ItemSummary, LastList, ListJudgement, PriceList, judge};
 use symphony_model::{
     feed::ListState,
     item::{Fingerprint, Item},
 };
-use symphony_prices::lists::{FeedMemory, ItemComparison, ItemSummary, LastList, ListJudgement, PriceList, judge};
 
 use crate::reading::TODAY_MS;
 

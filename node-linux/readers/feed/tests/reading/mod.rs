@@ -6,8 +6,8 @@ use std::ops::ControlFlow;
 
 use serde_json::{Value, json};
 use symphony_feed::{CheckedList, StoredItems, check_changes};
+use symphony_model::lists::{FeedMemory, ListReport};
 use symphony_model::{item::Item, number::FeedExport, table::Cell};
-use symphony_prices::lists::{FeedMemory, ListReport};
 
 /// The start of 15 June 2026.
 pub(crate) const TODAY_MS: i64 = 1_781_481_600_000;

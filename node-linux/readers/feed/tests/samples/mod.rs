@@ -11,8 +11,8 @@ use std::{
 };
 
 use symphony_feed::{CellTexts, Scope, cell_texts, check};
+use symphony_model::lists::ListReport;
 use symphony_model::{feed::FeedSettings, item::Item};
-use symphony_prices::lists::ListReport;
 
 // The parts of XLSX that lead to its only sheet.
 const WORKBOOK: &[u8] = br#"<workbook><sheet name="A" r:id="a"/><calcPr fullCalcOnLoad="1"/></workbook>"#;

@@ -13,6 +13,7 @@ use serde_json::Value;
 use symphony_adapters::{http::Problem, task};
 use symphony_config::{AlertSettings, definition::checked};
 use symphony_feed::Scope;
+use symphony_model::lists::{FeedMemory, LastList, ListReport};
 use symphony_model::{
     alert::Rule,
     change::{Change, ChangeQuery},
@@ -21,7 +22,6 @@ use symphony_model::{
     item::weight::Weight,
 };
 use symphony_notify::dry_run;
-use symphony_prices::lists::{FeedMemory, LastList, ListReport};
 use symphony_routes::problem::read_failed;
 use symphony_service::{
     Routes,
@@ -31,7 +31,7 @@ use symphony_service::{
 use symphony_store::{DatabaseError, with_heavy_permit};
 
 use super::files::UPLOADS;
-use crate::{WebState, prices::api::uploads};
+use crate::{WebState, api::uploads};
 
 /// The latest changes that a rule is tried on. They are fewer if they or their items are large.
 const TRIED_MAX: usize = 1000;

@@ -19,7 +19,7 @@ use symphony_model::{
     secret::PLACEHOLDER,
     text,
 };
-use symphony_prices::watchlist::{TrackedProduct, TrackedSite};
+use symphony_prices_model::watchlist::{TrackedProduct, TrackedSite};
 
 /// The sites, feeds and rules that are not removed.
 #[derive(Clone, Default)]

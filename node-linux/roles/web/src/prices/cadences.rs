@@ -7,7 +7,7 @@ use serde::de::{
     value::{Error, StrDeserializer},
 };
 use symphony_model::{records::Token, schedule::Cadence};
-use symphony_prices::watchlist::TrackedSite;
+use symphony_prices_model::watchlist::TrackedSite;
 use symphony_store::{DatabaseError, Store};
 
 use crate::definitions::Defined;

@@ -8,10 +8,8 @@
 pub(crate) mod add;
 pub(crate) mod cheaper;
 pub(crate) mod compare;
-pub(crate) mod feeds;
 pub(crate) mod import;
 pub(crate) mod offer;
-pub(crate) mod price_list;
 pub(crate) mod same_product;
 pub(crate) mod watch;
 pub(crate) mod watch_submit;

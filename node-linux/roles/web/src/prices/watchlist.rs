@@ -6,7 +6,7 @@ pub(crate) mod view_cache;
 
 use std::sync::Arc;
 
-use symphony_prices::watchlist::{self, ProductAlert, ProductRow, ProductView};
+use symphony_prices_model::watchlist::{self, ProductAlert, ProductRow, ProductView};
 use symphony_store::{DatabaseError, ProductSet, Store};
 
 use crate::WebState;

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use symphony_model::change::{Change, ChangeKind};
-use symphony_prices::watchlist::{Rating, Verdict};
+use symphony_prices_model::watchlist::{Rating, Verdict};
 
 use super::{Line, offers::new_stock};
 use crate::verdict::{self, VerdictsById};

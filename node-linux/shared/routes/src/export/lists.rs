@@ -12,7 +12,7 @@ use symphony_model::{
     stock::Stock,
     table::Cell,
 };
-use symphony_prices::comparison::{ComparedProduct, ComparisonSelection, Grouping};
+use symphony_prices_model::comparison::{ComparedProduct, ComparisonSelection, Grouping};
 use symphony_store::{DatabaseError, ItemScan, Store};
 
 use super::{ExportFormat, body::Output, item_columns::ItemSurvey};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use symphony_model::feed::{ALL_SHEETS, FeedSettings};
-use symphony_prices::lists::FeedMemory;
+use symphony_model::lists::FeedMemory;
 
 use super::{
     currency,

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use symphony_model::feed::{ColumnRole, FeedSettings};
-use symphony_prices::lists::FeedMemory;
+use symphony_model::lists::FeedMemory;
 
 use super::{
     members::{self, Member, is_named, path_to},

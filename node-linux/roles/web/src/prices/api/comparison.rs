@@ -13,7 +13,7 @@ use serde_json::{Map, Value};
 use symphony_adapters::http::Problem;
 use symphony_config::Mistake;
 use symphony_model::listing::sources::{ListedSource, SourceRole};
-use symphony_prices::comparison::{Comparison, ComparisonSelection};
+use symphony_prices_model::comparison::{Comparison, ComparisonSelection};
 use symphony_routes::{export, paging::link_to_next, problem::read_failed};
 use symphony_service::{
     Routes,

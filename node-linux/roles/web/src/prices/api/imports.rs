@@ -22,7 +22,7 @@ use symphony_model::{
     page_url::without_tracking,
     records::Token,
 };
-use symphony_prices::watchlist::{TrackedSite, make_per_product};
+use symphony_prices_model::watchlist::{TrackedSite, make_per_product};
 use symphony_service::{
     Routes,
     format::request::JsonBody,
@@ -32,7 +32,8 @@ use symphony_store::{DatabaseError, ProductEdit};
 use url::Url;
 
 use self::names::SiteNames;
-use super::{uploads, watchlist::edit::own_title};
+use super::watchlist::edit::own_title;
+use crate::api::uploads;
 use crate::{
     WebState,
     api::{authority, failure, files::UPLOADS},

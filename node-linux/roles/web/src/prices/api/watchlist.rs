@@ -12,7 +12,7 @@ use axum::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use symphony_adapters::http::Problem;
-use symphony_prices::watchlist::{
+use symphony_prices_model::watchlist::{
     IgnoredPrice, ListedProduct, Order, PriceRange, PriceStep, ProductView, Show, WatchlistFilter, best_offers,
 };
 use symphony_routes::{paging::link_to_next, problem::read_failed};

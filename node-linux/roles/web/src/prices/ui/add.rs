@@ -23,7 +23,7 @@ use symphony_adapters::http::Problem;
 use symphony_config::Mistake;
 use symphony_model::{definition::RuleTable, item::Item, page_url, stock::Stock};
 use symphony_notify::product_page;
-use symphony_prices::watchlist::{ProductAlert, make_per_product, parse_target, set_conditions};
+use symphony_prices_model::watchlist::{ProductAlert, make_per_product, parse_target, set_conditions};
 use url::Url;
 
 use self::background::Jobs;

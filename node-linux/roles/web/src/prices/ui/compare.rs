@@ -18,7 +18,7 @@ use symphony_model::{
     stock::Stock,
 };
 use symphony_notify::many;
-use symphony_prices::comparison::{
+use symphony_prices_model::comparison::{
     ComparedOffer, ComparedProduct, Comparison, ComparisonSelection, Grouping,
     columns::{Column, Columns},
 };

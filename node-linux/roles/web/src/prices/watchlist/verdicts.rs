@@ -3,7 +3,7 @@
 use std::{collections::HashMap, sync::Arc};
 
 use symphony_model::{change::Change, page_url};
-use symphony_prices::watchlist::{ProductView, Verdict};
+use symphony_prices_model::watchlist::{ProductView, Verdict};
 use symphony_store::DatabaseError;
 use url::Url;
 

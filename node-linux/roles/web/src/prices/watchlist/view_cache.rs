@@ -8,7 +8,7 @@ use std::{
 };
 
 use symphony_model::alert::Watch;
-use symphony_prices::watchlist::{ProductAlert, ProductRow, ProductView, TrackedSite};
+use symphony_prices_model::watchlist::{ProductAlert, ProductRow, ProductView, TrackedSite};
 use symphony_store::{DatabaseError, ProductTexts, Store};
 use tokio::sync::Mutex;
 

@@ -5,8 +5,8 @@ use symphony_model::feed::ListState;
 use symphony_routes::access::session::Session;
 
 use crate::{
-    prices::ui::price_list,
     problems::{ProblemDetail, ProblemEntry, ProblemKind},
+    ui::lists::rows,
     ui::widgets::{time, value},
 };
 
@@ -72,7 +72,7 @@ fn row(group: &[&ProblemEntry], session: Option<&Session<'_>>) -> Markup {
                 @if let Some((ProblemDetail::MailServerError(error) | ProblemDetail::Error(error), _)) = detail {
                     p.muted { (value::capitalized(error)) }
                 }
-                @if let Some((ProblemDetail::List { evidence, .. }, _)) = detail { (price_list::evidence(evidence)) }
+                @if let Some((ProblemDetail::List { evidence, .. }, _)) = detail { (rows::evidence(evidence)) }
                 p { (value::prose(&first.remedy)) }
                 @if let Some(since_ms) = first.since_ms { p.muted { "Since " (time::full(since_ms)) } }
             }

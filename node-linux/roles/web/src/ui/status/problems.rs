@@ -21,8 +21,8 @@ use symphony_routes::access::session::Session;
 
 use super::problem_list;
 use crate::{
+    api::held_lists::{self, Decision},
     api::replicas::LOST_REPLICAS_PATH,
-    prices::api::held_lists::{self, Decision},
     problems,
     ui::{
         account::login,

@@ -8,7 +8,7 @@ use std::ops::Range;
 
 use maud::{Markup, html};
 use symphony_model::item::Money;
-use symphony_prices::watchlist::{PriceStep, StepKind};
+use symphony_prices_model::watchlist::{PriceStep, StepKind};
 
 pub(crate) use self::view::ChartView;
 use self::{

@@ -14,7 +14,7 @@ use symphony_model::{
     listing::ListedItem,
     number::NumberColumns,
 };
-use symphony_prices::watchlist::PriceStep;
+use symphony_prices_model::watchlist::PriceStep;
 use symphony_store::{DatabaseError, Store};
 
 use super::{

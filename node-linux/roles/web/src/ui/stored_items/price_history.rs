@@ -9,7 +9,7 @@ use symphony_model::{
     item::Money,
     listing::ListedItem,
 };
-use symphony_prices::watchlist::{PriceStep, StepKind};
+use symphony_prices_model::watchlist::{PriceStep, StepKind};
 use symphony_store::{DatabaseError, Store};
 
 /// A price or another number before and after a change.

@@ -12,7 +12,7 @@ use symphony_model::{
 use symphony_notify::{encoded, many};
 
 use crate::{
-    prices::ui::feeds,
+    ui::lists::feeds,
     ui::{
         forms::actions,
         stored_items::{changes, items},

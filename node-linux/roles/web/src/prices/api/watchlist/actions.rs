@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use symphony_adapters::http::Problem;
 use symphony_config::Mistake;
 use symphony_model::definition::{Kind, SiteTable};
-use symphony_prices::watchlist::{TrackedProduct, TrackedSite};
+use symphony_prices_model::watchlist::{TrackedProduct, TrackedSite};
 use symphony_service::format::request::JsonBody;
 use symphony_store::ProductEdit;
 

@@ -14,7 +14,7 @@ use symphony_model::{
     page_url,
     price::typed_percentage,
 };
-use symphony_prices::watchlist::{
+use symphony_prices_model::watchlist::{
     History, ProductAlert, ProductView, TrackedProduct, TrackedSite, parse_target, target_text,
 };
 use symphony_routes::problem::read_failed;

@@ -9,7 +9,7 @@ use symphony_model::{
     definition::{Catalog, Kind, Refusal, SiteTable},
     records::Token,
 };
-use symphony_prices::watchlist::{ProductView, TrackedProduct, TrackedSite};
+use symphony_prices_model::watchlist::{ProductView, TrackedProduct, TrackedSite};
 use symphony_routes::problem::read_failed;
 use symphony_store::ProductEdit;
 

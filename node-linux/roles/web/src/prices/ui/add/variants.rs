@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 use symphony_model::{item::Item, preview::SitePreview, stock::Stock};
-use symphony_prices::watchlist::{named_by, variant_label};
+use symphony_prices_model::watchlist::{named_by, variant_label};
 use url::Url;
 
 use crate::ui::forms::form::FormData;

@@ -10,7 +10,7 @@ use serde_json::json;
 use symphony_adapters::http::Problem;
 use symphony_model::{health::Health, run::product::ProblemCause};
 use symphony_notify::{encoded, many, product_page};
-use symphony_prices::watchlist::ProductView;
+use symphony_prices_model::watchlist::ProductView;
 use symphony_routes::problem::read_failed;
 
 use super::done::Done;

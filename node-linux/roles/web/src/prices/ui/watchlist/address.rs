@@ -9,7 +9,7 @@ use maud::{Markup, html};
 use serde::de::IgnoredAny;
 use symphony_model::run::product::ProblemCause;
 use symphony_notify::{encoded, product_page};
-use symphony_prices::watchlist::ProductView;
+use symphony_prices_model::watchlist::ProductView;
 
 use super::{done::Done, product::ProductPage};
 use crate::{

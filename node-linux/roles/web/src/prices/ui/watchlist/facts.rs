@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use symphony_model::{health::Health, price::percent, stock::Stock};
 use symphony_notify::{verdict_label, verdict_reasons};
-use symphony_prices::watchlist::{ProductView, Rating, Verdict};
+use symphony_prices_model::watchlist::{ProductView, Rating, Verdict};
 
 use crate::{prices::ui::offer, ui::widgets::value};
 

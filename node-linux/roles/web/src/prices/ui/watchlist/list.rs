@@ -10,7 +10,7 @@ use axum::{
 use maud::{Markup, html};
 use serde::Deserialize;
 use symphony_model::health::Health;
-use symphony_prices::watchlist::{Order, ProductView, Show};
+use symphony_prices_model::watchlist::{Order, ProductView, Show};
 use symphony_routes::access::session::Session;
 use symphony_store::DatabaseError;
 

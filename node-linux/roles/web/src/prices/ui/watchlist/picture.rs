@@ -8,7 +8,7 @@ use axum::{
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use maud::{Markup, html};
 use symphony_notify::product_page;
-use symphony_prices::watchlist::ProductView;
+use symphony_prices_model::watchlist::ProductView;
 
 use crate::WebState;
 

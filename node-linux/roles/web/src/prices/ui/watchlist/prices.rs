@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use symphony_model::item::Money;
 use symphony_notify::product_page;
-use symphony_prices::watchlist::{History, IgnoredPrice, ProductView, StepKind, target_text};
+use symphony_prices_model::watchlist::{History, IgnoredPrice, ProductView, StepKind, target_text};
 
 use crate::{
     prices::api::watchlist::edit::ProductPatch,

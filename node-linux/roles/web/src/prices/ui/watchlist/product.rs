@@ -15,7 +15,7 @@ use symphony_model::{
     listing::ListedItem,
 };
 use symphony_notify::{encoded, product_page};
-use symphony_prices::watchlist::ProductView;
+use symphony_prices_model::watchlist::ProductView;
 use symphony_routes::access::session::Session;
 use symphony_store::DatabaseError;
 

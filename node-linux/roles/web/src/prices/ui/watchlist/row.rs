@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use maud::{Markup, html};
 use symphony_model::stock::Stock;
 use symphony_notify::product_page;
-use symphony_prices::watchlist::{PriceStep, ProductView};
+use symphony_prices_model::watchlist::{PriceStep, ProductView};
 
 use super::{actions, facts, picture};
 use crate::ui::{stored_items::chart, widgets::time};

@@ -5,7 +5,7 @@ use serde_json::json;
 use symphony_adapters::http::Problem;
 use symphony_model::{item::Item, stock::Stock};
 use symphony_notify::product_page;
-use symphony_prices::watchlist::{ProductView, target_text};
+use symphony_prices_model::watchlist::{ProductView, target_text};
 
 use crate::{
     prices::api::watchlist::edit::{AlertRequest, ProductPatch, parse_least_fall},

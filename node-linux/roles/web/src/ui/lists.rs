@@ -1,0 +1,4 @@
+//! The pages about feeds, and about the rows of their files.
+
+pub(crate) mod feeds;
+pub(crate) mod rows;
