@@ -3,11 +3,11 @@
 //! [`Rules`] finds the few rules that may concern an item. A [`Rule`] raises an alert if it [chooses](Rule::chooses) the item,
 //! and the change is one of its [events](Rule::events()).
 //!
-//! | for | modules |
-//! |---|---|
-//! | every item | `index` finds the rules, `number_limit` and `excursion` judge numbers, `silence` judges the time without a record, `record` chooses the fields of a mail, `told` leaves out what a person knows, `need`, `muted` and `fractions` find rules that cannot fire |
-//! | recipients | `delivery`, `destination`, `http_target` |
-//! | offers and tracked products | `price_rules`, `watch`, `offer_move`, `new_low` |
+//! - `index` finds the rules, and `watch` is the rule for one item.
+//! - `number_limit` and `excursion` judge numbers, and `silence` judges the time without a record.
+//! - `record` chooses the fields of a mail, and `told` leaves out what a person knows.
+//! - `delivery`, `destination` and `http_target` describe the recipients.
+//! - `need`, `muted` and `fractions` find rules that cannot fire.
 //!
 //! # The life of an alert
 //!
@@ -20,7 +20,7 @@
 //! | function | file | what it does |
 //! |---|---|---|
 //! | `events` | `model/src/alert.rs` | **raise:** finds the events of a change that a rule asks for, such as "new" or "above a limit". Each receiver of the rule gets a row in `alerts` (`adapters/store/src/alerts/raised.rs`) |
-//! | `release` | `adapters/store/src/deferred.rs` | **defer:** makes deferred rows due. The row of a new item waits for the end of its site's first run, and the row of a tracked product for the end of its shop's round |
+//! | `release` | `adapters/store/src/deferred.rs` | **defer:** makes deferred rows due. The row of a new item waits for the end of its site's first run |
 //! | `bundle_alerts` | `node-linux/roles/web/src/leader/outbox.rs` | **bundle:** takes all rows of a receiver, once a rule's `digest` and the pause after a burst are over (`adapters/store/src/alerts/bundle.rs`) |
 //! | `share` | `model/src/alert/told.rs` | **filter:** leaves out what the person has been notified of already, and records the rest in `told_news` (`adapters/store/src/alerts/told.rs`) |
 //! | `alerts` | `node-linux/shared/notify/src/notices.rs` | **word:** writes the text; one transaction replaces the rows by one in `mails` |
@@ -28,14 +28,9 @@
 //!
 //! In "raise", `model/src/alert/number_limit.rs` compares a number with its limit, and `model/src/alert/delivery.rs` splits a rule's
 //! recipients into receivers. In "filter", `model/src/alert/excursion.rs` decides whether a number only wobbles around its limit.
-//! A mail with very many alerts skips "filter". So does a webhook, which also waits for no round.
+//! A mail with very many alerts skips "filter". So does a webhook.
 //!
-//! For an offer, three more files take part in "raise". For a tracked product, that step runs at the end of each check.
-//!
-//! - `model/src/alert/offer_move.rs` turns the price and the stock before and after a change into events.
-//! - `model/src/alert/new_low.rs` defines the events that need earlier prices.
-//! - `model/prices/src/watchlist/alert.rs` adjusts the events of a tracked product. It adds the product's disappearance and return. It removes
-//!   falls that are no deal, falls to a used offer, and the events of other variants.
+//! A rule can also ask for events about money and stock. The [`Observer`] of the application decides those.
 
 mod delivery;
 pub mod destination;
@@ -43,12 +38,10 @@ mod excursion;
 mod fractions;
 mod http_target;
 mod index;
+mod money_limit;
 mod muted;
 mod need;
-pub mod new_low;
 mod number_limit;
-mod offer_move;
-mod price_rules;
 pub mod record;
 pub mod silence;
 pub mod told;
@@ -64,12 +57,11 @@ pub use self::{
     destination::Destination,
     fractions::FractionLimit,
     http_target::{HttpTarget, Webhook},
-    index::Rules,
+    index::{Rules, Scope},
+    money_limit::Limit,
     muted::{LimitSearch, LimitSources, MutedCause, MutedLimit, MutedLimits, MutedSearch},
     need::Need,
     number_limit::NumberLimit,
-    offer_move::{OfferMove, PriceMove},
-    price_rules::{CLEAR_DIFFERENCE, Limit, Scope},
     watch::Watch,
 };
 use crate::{
@@ -77,6 +69,7 @@ use crate::{
     item::{Item, Money, nested},
     secret::PLACEHOLDER,
     text::fold,
+    update::{FurtherEvents, Observer},
 };
 
 /// The events that a rule asks for by a setting of their own, in the order in which an alert names them.
@@ -115,7 +108,7 @@ pub struct Rule {
     /// The time without a sign of life that is reported. See [`silence`].
     pub silent: Option<Duration>,
 
-    // The remaining fields are only for offers.
+    // Only the application decides the events of the remaining fields.
     /// Limit of [`Event::PriceBelow`].
     pub price_below: Option<Limit>,
     /// Least fall for [`Event::PriceFell`], in hundredths of a percent.
@@ -124,7 +117,7 @@ pub struct Rule {
     pub target: Option<Limit>,
     /// Least rise for [`Event::PriceRose`], in hundredths of a percent.
     pub price_rose: Option<i64>,
-    /// Whose offers the rule follows.
+    /// Whether the rule belongs to a site that the application manages.
     pub scope: Scope,
     /// The site for [`Event::Cheaper`].
     pub cheaper_than: Option<String>,
@@ -184,9 +177,9 @@ pub enum Event {
     Gone,
     /// One of the chosen fields has changed.
     Changed,
-    /// Another site has become cheaper than the chosen one, for the same [product](crate::change::product).
+    /// Another site has become cheaper than the chosen one, for the same product.
     Cheaper,
-    /// The price has come below the [target](Rule::target_limit), or is at a new low below it.
+    /// The price has come below the [target](Rule::target), or is at a new low below it.
     Target,
     /// The price has fallen, and is not flapping. For people, a tracked product reports only the falls that make a deal.
     AnyFall,
@@ -218,11 +211,10 @@ pub struct Envelope {
     pub webhook: Option<HttpTarget>,
 }
 
-/// A change that is ready to be checked against many rules. Its prices, if it has any, are parsed only once.
-#[derive(Debug)]
+/// A change that is ready to be checked against many rules.
 pub struct Examined<'a> {
     change: &'a Change,
-    offer: OfferMove,
+    further_events: FurtherEvents<'a>,
 }
 
 impl Recipients {
@@ -265,8 +257,8 @@ impl Recipients {
 
 impl<'a> Examined<'a> {
     /// Examines a change.
-    pub fn new(change: &'a Change) -> Self {
-        Self { change, offer: OfferMove::from_change(change) }
+    pub fn new(change: &'a Change, observer: &dyn Observer) -> Self {
+        Self { change, further_events: observer.examine(change) }
     }
 
     /// Returns whether the change is this event, by the settings of a rule.
@@ -284,15 +276,14 @@ impl<'a> Examined<'a> {
                 rule.limits.iter().any(|limit| limit.event() == event && limit.is_crossed_by(values))
             }
 
-            // These are about offers, but any item that returns to its site also counts as back in stock.
-            Event::Cheaper => rule.is_rival_undercut(self.change),
-            Event::PriceBelow
+            Event::Cheaper
+            | Event::PriceBelow
             | Event::PriceFell
             | Event::PriceRose
             | Event::Target
             | Event::AnyFall
             | Event::BackInStock
-            | Event::OutOfStock => self.offer.raises(event, rule),
+            | Event::OutOfStock => (self.further_events)(event, rule),
         }
     }
 }
@@ -332,18 +323,20 @@ impl Rule {
         whole.into_iter().chain(parts)
     }
 
-    /// Returns the recipients as each alert of the rule stores them: with the settings that its wording and bundling need.
-    pub fn alert_recipients(&self) -> Recipients {
-        let mut recipients =
-            Recipients { rival: self.cheaper_than.clone(), limits: self.limits.clone(), ..self.recipients.clone() };
+    /// Returns the rule for one of its alerts. Its recipients have the settings that wording and bundling need.
+    #[must_use]
+    pub fn for_alert(&self) -> Self {
+        let mut rule = self.clone();
+        rule.recipients.rival.clone_from(&self.cheaper_than);
+        rule.recipients.limits.clone_from(&self.limits);
         if self.is_for_people() {
-            recipients.digest_s = Some(self.digest.as_secs()).filter(|seconds| *seconds > 0);
-            // A mail names no rule for the alert of a tracked product, as for that of a watch.
-            if self.is_product_alert() {
-                recipients.rule.clear();
+            rule.recipients.digest_s = Some(self.digest.as_secs()).filter(|seconds| *seconds > 0);
+            // A mail names no rule that a managed site owns, as it names none for a watch.
+            if self.is_owned_by_site() {
+                rule.recipients.rule.clear();
             }
         }
-        recipients
+        rule
     }
 
     /// Returns whether an item has the words and the field of this rule. `text` is the item's [`crate::text::searchable`].
@@ -383,7 +376,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::text;
+    use crate::{text, update::NoObserver};
 
     fn item(fields: Value) -> Item {
         let item =
@@ -394,7 +387,7 @@ mod tests {
     pub(super) fn events(rule: &Rule, kind: ChangeKind, old: Value, new: Value) -> Vec<Event> {
         let values = ChangedValues::between((kind != ChangeKind::New).then_some(&item(old)), &item(new));
         let change = Change { id: 1, kind, item_id: "a".into(), site: "s".into(), at_ms: 1, stored_at_ms: 1, values };
-        rule.events(&Examined::new(&change)).collect()
+        rule.events(&Examined::new(&change, &NoObserver)).collect()
     }
 
     #[test]

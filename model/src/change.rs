@@ -1,17 +1,14 @@
 //! The history of items: changes with their old and new values.
 //!
-//! | for | modules |
-//! |---|---|
-//! | every item | `state` applies a message, `order` tells the later of two states, `fields` finds nested values, `reading` recognises corrections, `late` inserts late records |
-//! | offers | `prices` compares price and stock, `price_notes` remembers them, `offers` and `product` compare shops |
+//! - `state` applies a message, and `order` tells the later of two states. `late` inserts late records.
+//! - `fields` finds nested values, and `reading` recognises corrections.
+//! - `money` and `money_notes` keep an item's amount of money and its stock beside its fields. Other items have none.
 
 mod fields;
 pub mod late;
-mod offers;
+mod money;
+mod money_notes;
 pub mod order;
-mod price_notes;
-mod prices;
-pub mod product;
 pub mod reading;
 mod state;
 pub mod table;
@@ -23,9 +20,8 @@ use serde_json::Value;
 
 pub use self::{
     fields::ValueChange,
-    offers::{Candidate, OFFERS_MAX, Offers},
-    price_notes::{LastKnown, PriceNotes},
-    prices::Offer,
+    money::Offer,
+    money_notes::{LastKnown, MoneyNotes},
     state::{Dirty, ItemState, MessageKind, Notes},
 };
 use crate::{

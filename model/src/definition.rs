@@ -18,6 +18,8 @@ mod tables;
 mod tests;
 mod view;
 
+use std::{any::Any, collections::BTreeMap, sync::Arc};
+
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -29,6 +31,9 @@ pub use self::{
     tables::{FeedTable, RuleTable, SiteTable},
     view::{DeclaredBy, DefinitionQuery, DefinitionView, SettingsRequest},
 };
+
+/// The sites that the application manages, by their names. Each has what the application has read from its definition.
+pub type ManagedSites = BTreeMap<String, Arc<dyn Any + Send + Sync>>;
 
 /// What a definition describes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, schemars::JsonSchema)]

@@ -1,4 +1,4 @@
-//! Feeds: their settings, their links, and the states of their lists. `symphony-prices` judges the lists.
+//! Feeds: their settings, their links, and the states of their lists. [`lists`](crate::lists) judges the lists.
 
 pub mod link;
 

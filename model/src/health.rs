@@ -60,12 +60,12 @@ pub struct HealthFacts {
     /// The result of the latest run that has ended.
     pub result: Option<RunResult>,
     /// What the checks have found, if the source is or was a tracked product.
-    pub checks: Option<ProductChecks>,
+    pub checks: Option<SiteChecks>,
 }
 
 /// What the checks of a tracked product say about its health.
 #[derive(Clone, Copy, Debug)]
-pub struct ProductChecks {
+pub struct SiteChecks {
     /// How the latest check has ended.
     pub outcome: CheckOutcome,
     /// Time between checks.
@@ -135,7 +135,7 @@ impl SourceHealth {
     }
 
     /// Returns the health of a tracked product. Before its first check, the time counts from `wanted_at_ms`.
-    pub fn from_product(checks: ProductChecks, last_check_at_ms: Option<i64>, wanted_at_ms: i64, now_ms: i64) -> Self {
+    pub fn from_product(checks: SiteChecks, last_check_at_ms: Option<i64>, wanted_at_ms: i64, now_ms: i64) -> Self {
         let coverage = match checks.outcome {
             CheckOutcome::Unchecked => Coverage::NoRun,
             CheckOutcome::Found => Coverage::All,
@@ -167,7 +167,8 @@ impl SourceHealth {
     }
 
     /// Returns the health of one page of the source.
-    pub(crate) fn for_page(self, is_unread: bool) -> Self {
+    #[must_use]
+    pub fn for_page(self, is_unread: bool) -> Self {
         if is_unread { Self { coverage: self.coverage.max(Coverage::Nothing), ..self } } else { self }
     }
 }

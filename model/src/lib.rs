@@ -3,10 +3,10 @@
 //! This crate does no I/O and depends on no other crate of Symphony. It promises nothing to other programs. These
 //! modules make the decisions:
 //!
-//! - `change`: whether a state of an item is a change, and which items are one product.
-//! - `alert`: which rules report a change. `update` applies both to a batch of items. Each of the three keeps
-//!   prices and lists in modules of their own, and names them in its documentation.
+//! - `change`: whether a state of an item is a change.
+//! - `alert`: which rules report a change. `update` applies both to a batch of items.
 //! - `feed`: the settings of a feed, and when its link is fetched.
+//! - `lists`: how a table was read, and whether it is stored, held or outdated.
 //! - `number`: which number a text or a cell of a table means.
 //! - `definition`: how requests and files change sites, feeds and rules.
 //! - `schedule`, `run`: when a site is due, which scraper reads it, and what a message about a run means.
@@ -14,7 +14,8 @@
 //! - `notice`: when a problem causes a notice, who gets it, and its key in the outbox.
 //! - `clock`: whether the wall clock has stepped.
 //!
-//! What only the price tracker needs is in the crate above this one, `symphony-prices` in the folder `prices`.
+//! The model knows that a value may be money or a stock, as it knows numbers and times. What follows from prices is the
+//! business of an application: see [`update::Observer`].
 
 pub mod alert;
 pub mod api;
@@ -43,7 +44,6 @@ pub mod run;
 pub mod schedule;
 pub mod schema;
 pub mod secret;
-pub mod shop;
 pub mod stock;
 pub mod table;
 pub mod text;

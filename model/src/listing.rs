@@ -1,7 +1,5 @@
 //! Lists of items and sites: their selection, their order and their rows.
 
-pub mod sources;
-
 use serde::{Deserialize, Serialize};
 
 use crate::{item::Money, records::StoredItem, run::RunResult, stock::Stock};

@@ -1,5 +1,6 @@
-//! Suppliers' price lists: how each was read, and whether it is stored, held or outdated.
+//! The tables that feeds receive, called lists: how each was read, and whether it is stored, held or outdated.
 
+mod amount_moves;
 mod comparison;
 mod fields;
 mod former;
@@ -9,7 +10,6 @@ mod keyless;
 mod last;
 mod news;
 pub mod outline;
-mod price_moves;
 mod reading;
 mod versions;
 
@@ -19,10 +19,11 @@ use crate::feed::{FeedSettings, ListState};
 use serde::{Deserialize, Serialize};
 
 pub use self::{
+    amount_moves::AmountMoves,
     comparison::{ItemComparison, ItemSummary, ListSample, SampledRow},
     fields::ListFields,
     former::{FormerList, FormerRow, FormerRows},
-    judgement::{ListDifference, ListJudgement, judge},
+    judgement::{Findings, ListDifference, ListJudgement, SheetPair, judge},
     kept_encoding::KeptEncoding,
     keyless::KeylessRows,
     last::LastList,

@@ -5,7 +5,7 @@
 //!
 //! | kind | remembered in |
 //! |---|---|
-//! | outage | the `Outage` of `symphony-prices`, for each receiver |
+//! | outage | the application's record of it, for each receiver |
 //! | currency, question | the product |
 //! | site, unread items | the site's previous run |
 //! | link | its count of failures |

@@ -1,8 +1,15 @@
 //! Comparing, showing and reading prices. Prices in different currencies are never compared.
 
+mod step;
+
+pub use self::step::{PriceStep, StepKind};
 use std::{cmp::Ordering, fmt, str::FromStr};
 
 use crate::{item::Money, text::with_separators};
+
+/// A person notices a difference between two prices from this share on, in hundredths of a percent. Restless shops move
+/// their prices by up to 4 % without any sale.
+pub const CLEAR_DIFFERENCE: i64 = 500;
 
 /// Follows an amount in the currency `XXX`.
 pub const UNKNOWN_CURRENCY: &str = " (currency unknown)";
@@ -66,7 +73,7 @@ impl Money {
     }
 
     /// As [`Money::change_from`], but always rounded towards zero.
-    pub(crate) fn whole_change_from(&self, old: &Self) -> Option<i64> {
+    pub fn whole_change_from(&self, old: &Self) -> Option<i64> {
         if self.currency != old.currency {
             return None;
         }

@@ -1,57 +1,29 @@
 //! Decides how messages change some items, and which alerts that raises.
 //!
 //! [`Update::receive`] applies one state to its item. If that is a change, `record` gives the change its id, and asks the
-//! rules for alerts. Only the rows of lists need `list_rows`, and only offers need `offer_alerts`.
-//!
-//! # Where prices touch the pipeline
-//!
-//! The way from the queue to the mail calls price code at these places. For a record without a price, the calls change nothing,
-//! except where the table says so. The modules of this crate among them stay below `symphony-prices` for that reason.
-//!
-//! | function | file | calls | in order to |
-//! |---|---|---|---|
-//! | `store` | `node-linux/roles/web/src/api/items.rs` | `prices::api::moved_products` | keep the id of a scraped product whose URL has changed |
-//! | `apply` | `adapters/store/src/items/messages.rs` | `prices::products::matching` | read the offers of other shops for the same product |
-//! | `begin_update` | `adapters/store/src/items/update.rs` | `prices::watches` | read the watches of the batch's items, which become rules |
-//! | `state` | `adapters/store/src/items/row.rs` | `price_notes` | read what the stored state remembers of its price |
-//! | `apply` | `model/src/change/state.rs` | `price_notes` | remember the old price, and a price that has vanished |
-//! | `judge`, `without_recognised` | `model/src/change/reading.rs` | `stock` | tell a new reading of price or stock from a change |
-//! | `between` | `model/src/change.rs` | `prices` | put price and stock into the change |
-//! | `receive` | `model/src/update.rs` | `list_rows`, `price_notes` | read the numbers in a list's cells, and forget a misread price |
-//! | `record` | `model/src/update.rs` | `change::offers`, `offer_alerts`, `price_rules` | find undercuts, and raise one alert for all variants of a product |
-//! | `is` | `model/src/alert.rs` | `offer_move`, `price_rules` | decide the events about price and stock. Any item that returns counts as back in stock |
-//! | `save` | `adapters/store/src/items/update.rs` | `prices::offers` | drop events that the chosen variant or earlier prices rule out |
-//! | `new_state` | `adapters/store/src/items/row.rs` | `gtin`, `change::product`, `stock` | fill the columns for product numbers, price and stock |
-//! | `most_detailed_first` | `adapters/store/src/alerts/raised.rs` | `offer_news` | choose the alert that is stored if several rules report one price |
-//! | `deferred`, `release` | `adapters/store/src/deferred.rs` | `prices::watchlist::rounds`, `prices::watchlist::same_product` | find and end the wait for a shop's round |
-//! | `release_waiting` | `node-linux/roles/web/src/leader/outbox/release.rs` | `Products` of the store | name the tracked products whose rounds may have ended |
-//! | `new`, `add_page`, `share` | `model/src/alert/told.rs` | `offer_news` | leave out a price that the person knows already |
-//! | `bundle_alerts`, `close_summaries` | `node-linux/roles/web/src/leader/outbox.rs` | `prices::leader::products` | add the names of shops, and verdicts |
-//! | `draft_changes`, `entry` | `node-linux/shared/notify/src/notices.rs` | `ranking`, `verdict` | list deals first, and name one in the subject. `ranking` orders records too, by the kind of their change |
-//! | `description`, `is_mentioned` | `node-linux/shared/notify/src/line.rs` | `offers`, `doubts` | word price, stock and doubts. `doubts` also marks any item that an upgrade reads differently |
-//!
-//! Outside that way, prices are not kept apart. `Item` has methods for its price, `Rule` has fields for limits of prices, and the table
-//! `items` has columns for them. The lists of items, their pages and their exports use `price` and `stock` directly. The scraper reads
-//! every page with `extract`.
+//! rules for alerts. Only the rows of tables need `list_rows`. An application takes part as an [`Observer`].
 
 mod list_rows;
-mod offer_alerts;
+mod observer;
 mod removal;
 
 use std::{
     cell::LazyCell,
     collections::{BTreeMap, HashMap, btree_map::Entry},
-    time::Duration,
 };
 
-pub use self::{list_rows::ListOptions, offer_alerts::OfferDetails, removal::Removal};
+pub use self::{
+    list_rows::ListOptions,
+    observer::{FurtherEvents, NoObserver, Observer},
+    removal::Removal,
+};
 use crate::{
     alert::{
-        Event, Examined, Recipients, Rule, Rules, Watch,
+        Event, Examined, Rule, Rules, Watch,
         record::{ShortFields, short_fields},
     },
     change::{
-        Change, ChangeKind, ItemState, MessageKind, Offers, order,
+        Change, ChangeKind, ItemState, MessageKind, order,
         reading::{self, Cause, ItemReading},
     },
     definition::Names,
@@ -63,15 +35,16 @@ use crate::{
 pub struct Update<'a> {
     /// The items by their ids.
     pub states: BTreeMap<String, ItemState>,
-    /// The offers of other shops that changed prices are compared with.
-    pub offers: Offers,
+    /// The application's part in each change.
+    pub observer: Box<dyn Observer>,
     /// The changes so far, in the order of their ids.
     pub changes: Vec<Change>,
     /// The alerts about these changes.
     pub alerts: Vec<Raised>,
     /// How the rows of a list are applied. Messages from the queue leave it at its default, which has no effect.
     pub list: ListOptions,
-    rules: &'a Rules,
+    /// The rules that changes are checked against.
+    pub rules: &'a Rules,
     /// The watches of the items as rules, by the ids of the items.
     watches: HashMap<String, Vec<Rule>>,
     /// Id of the latest change.
@@ -80,7 +53,7 @@ pub struct Update<'a> {
     now_ms: i64,
 }
 
-/// A state of an item, from a message or from a row of a price list.
+/// A state of an item, from a message or from a row of a table.
 pub struct Arrival {
     /// The state.
     pub item: Item,
@@ -92,7 +65,7 @@ pub struct Arrival {
 
 /// What has become of a message.
 #[derive(Debug, PartialEq)]
-pub enum Verdict {
+pub enum Disposition {
     /// It has replaced or confirmed the state of its item.
     Applied,
     /// The item has a newer state, and stays as it is. The message belongs into [the history](crate::change::late).
@@ -111,10 +84,8 @@ pub enum Verdict {
 pub struct Raised {
     /// Id of the change.
     pub change_id: i64,
-    /// Where the alert goes.
-    pub recipients: Recipients,
-    /// See [`Rule::digest`].
-    pub digest: Duration,
+    /// The rule that has raised the alert, with its [recipients as they are stored](Rule::for_alert).
+    pub rule: Rule,
     /// Decides which alerts a long mail lists. See [`Change::rank`].
     pub rank: i64,
     /// Why the alert is raised.
@@ -123,8 +94,10 @@ pub struct Raised {
     pub new_on: Option<String>,
     /// The item after the change, as a mail shows it.
     pub record: ShortFields,
-    /// What an alert about an offer or a tracked product needs in addition.
-    pub offer: OfferDetails,
+    /// The managed site for which the alert waits, until the application releases it.
+    pub waits_for: Option<String>,
+    /// A change that the application reports in place of the item's change.
+    pub shown_change: Option<Box<Change>>,
 }
 
 impl Raised {
@@ -132,12 +105,12 @@ impl Raised {
     pub fn new(rule: &Rule, change: &Change, events: Vec<Event>) -> Self {
         Self {
             change_id: change.id,
-            recipients: rule.alert_recipients(),
-            digest: rule.digest,
-            rank: offer_alerts::rank(change, &events),
+            rule: rule.for_alert(),
+            rank: change.rank(),
             new_on: (change.kind == ChangeKind::New).then(|| change.site.clone()),
             record: ShortFields::new(),
-            offer: OfferDetails::new(rule, change, &events),
+            waits_for: None,
+            shown_change: None,
             events,
         }
     }
@@ -156,7 +129,7 @@ impl<'a> Update<'a> {
 
         Self {
             states,
-            offers: Offers::default(),
+            observer: Box::new(NoObserver),
             changes: Vec::new(),
             alerts: Vec::new(),
             list: ListOptions::default(),
@@ -169,16 +142,16 @@ impl<'a> Update<'a> {
 
     /// Applies the messages about one item, in the order in which they were scraped.
     ///
-    /// Returns a verdict for each message, in the given order. `names` must know the site of the stored item too.
-    pub fn apply_messages(&mut self, messages: Vec<Arrival>, names: &Names) -> Vec<Verdict> {
+    /// Returns a disposition for each message, in the given order. `names` must know the site of the stored item too.
+    pub fn apply_messages(&mut self, messages: Vec<Arrival>, names: &Names) -> Vec<Disposition> {
         let mut messages: Vec<_> = messages.into_iter().enumerate().collect();
         order::sort(&mut messages, |(_, message)| message.item.scraped_at_ms, self.now_ms);
 
-        let mut verdicts = BTreeMap::new();
+        let mut dispositions = BTreeMap::new();
         for (index, message) in messages {
-            verdicts.insert(index, self.apply_message(message, names));
+            dispositions.insert(index, self.apply_message(message, names));
         }
-        verdicts.into_values().collect()
+        dispositions.into_values().collect()
     }
 
     /// Returns why a state may not be stored, if its id is that of another site's item.
@@ -200,7 +173,7 @@ impl<'a> Update<'a> {
         self.receive(Arrival { item, kind, reading: ItemReading::default() });
     }
 
-    /// Applies one message, or one row of a price list.
+    /// Applies one message, or one row of a table.
     pub fn receive(&mut self, Arrival { item, kind, reading }: Arrival) {
         let change = match self.states.entry(item.id.clone()) {
             Entry::Occupied(state) => state.into_mut().apply(item, kind, self.now_ms),
@@ -217,11 +190,10 @@ impl<'a> Update<'a> {
         let Some(mut change) = reading.judge(change) else { return };
 
         self.add_list_numbers(&mut change);
-        // The price before a correction was misread, so the item must not show it as its old price.
-        if change.corrects_price()
+        if change.values.correction
             && let Some(state) = self.states.get_mut(&change.item_id)
         {
-            state.notes.prices.forget_old_price();
+            state.notes.money.forget_misread(&change);
         }
 
         self.record(change);
@@ -268,11 +240,11 @@ impl<'a> Update<'a> {
 
     /// Works like [`Update::apply_messages`] for messages that were in the queue when a user removed their site. They only
     /// complete the item's history: they raise no alert, and the item ends up retired.
-    pub fn apply_to_removed_site(&mut self, messages: Vec<Arrival>, names: &Names) -> Vec<Verdict> {
+    pub fn apply_to_removed_site(&mut self, messages: Vec<Arrival>, names: &Names) -> Vec<Disposition> {
         let first = messages.first().map(|Arrival { item, .. }| (item.id.clone(), item.site.clone()));
 
         let earlier_alerts = self.alerts.len();
-        let verdicts = self.apply_messages(messages, names);
+        let dispositions = self.apply_messages(messages, names);
         self.alerts.truncate(earlier_alerts);
 
         let now_ms = self.now_ms;
@@ -280,7 +252,7 @@ impl<'a> Update<'a> {
         if let Some(change) = state.and_then(|state| state.retire(now_ms, now_ms)) {
             self.record(change);
         }
-        verdicts
+        dispositions
     }
 
     /// Gives the items the names that their sites have got since they were stored.
@@ -309,17 +281,17 @@ impl<'a> Update<'a> {
         self.changes.iter().filter(|change| kinds.contains(&change.kind)).count() as u64
     }
 
-    fn apply_message(&mut self, message: Arrival, names: &Names) -> Verdict {
+    fn apply_message(&mut self, message: Arrival, names: &Names) -> Disposition {
         if let Some(reason) = self.refusal(&message.item, names) {
-            return Verdict::Refused(reason);
+            return Disposition::Refused(reason);
         }
         let state = self.states.get(&message.item.id);
         if let Some(newer_at_ms) = state.and_then(|it| it.time_if_newer_than(&message.item, message.kind, self.now_ms))
         {
-            return Verdict::Late { item: message.item, newer_at_ms };
+            return Disposition::Late { item: message.item, newer_at_ms };
         }
         self.receive(message);
-        Verdict::Applied
+        Disposition::Applied
     }
 
     /// Records some changes, and returns their number.
@@ -337,34 +309,34 @@ impl<'a> Update<'a> {
         change.id = self.last_id;
 
         if let Some(ItemState { item, .. }) = self.states.get(&change.item_id) {
-            self.offers.compare(item, &mut change, self.rules);
+            self.observer.complete(&mut change, item);
 
             // Nothing has happened at the source if only the reading has changed, or if a user has stopped the tracking.
             let is_retirement = change.kind == ChangeKind::Gone && change.values.retired;
             if !change.values.correction && !is_retirement {
                 let watches = self.watches.get(&change.item_id).map(Vec::as_slice).unwrap_or_default();
-                raise_alerts(&mut self.alerts, &change, item, self.rules, watches);
+                self.alerts.extend(alerts(&change, item, self.rules, watches, &*self.observer));
             }
         }
         self.changes.push(change);
     }
 }
 
-/// Adds an alert for each of the `rules` and `watches` that reports a change. `item` is the state after the change.
-fn raise_alerts(alerts: &mut Vec<Raised>, change: &Change, item: &Item, rules: &Rules, watches: &[Rule]) {
+/// Returns an alert for each of the `rules` and `watches` that reports a change. `item` is the state after the change.
+fn alerts(change: &Change, item: &Item, rules: &Rules, watches: &[Rule], observer: &dyn Observer) -> Vec<Raised> {
     // A field that only a new version of Symphony recognises is no event.
     let without_recognised = change.values.reading_changed.then(|| reading::without_recognised(change));
     let reported = without_recognised.as_ref().unwrap_or(change);
 
     // Most items have no rule that could choose them. So the change is examined, and the item's text is prepared for
     // searching, only when a rule needs that.
-    let examined = LazyCell::new(|| Examined::new(reported));
+    let examined = LazyCell::new(|| Examined::new(reported, observer));
     let text = LazyCell::new(|| text::searchable(item));
 
+    let mut alerts = Vec::new();
     let candidates = rules.candidates(item, || &text).chain(watches);
     for rule in candidates.flat_map(Rule::by_audience) {
-        // A tracked product raises some events only at the end of its check, when all its variants are stored.
-        let events: Vec<_> = rule.events(&examined).filter(|event| !rule.decides_per_product(*event)).collect();
+        let events: Vec<_> = rule.events(&examined).collect();
         if events.is_empty() || !rule.chooses(item, &text) {
             continue;
         }
@@ -373,9 +345,9 @@ fn raise_alerts(alerts: &mut Vec<Raised>, change: &Change, item: &Item, rules: &
         if rule.is_for_people() {
             alert.record = short_fields(item);
         }
-        alert.offer.join_product_alert(&rule, rules, &change.site);
         alerts.push(alert);
     }
+    alerts
 }
 
 #[cfg(test)]
@@ -462,9 +434,9 @@ mod tests {
         let rules = Rules::default();
         let messages = [("7", 300), ("8", 50), ("10", 100), ("9", 200)];
         let messages = messages.map(|(price, at_ms)| arrival(lamp(Some(price), at_ms)));
-        let late = Verdict::Late { item: lamp(Some("8"), 50), newer_at_ms: 100 };
-        let verdicts = stored(&rules, &[]).apply_messages(messages.into(), &Names::default());
-        assert_eq!(verdicts, [Verdict::Applied, late, Verdict::Applied, Verdict::Applied]);
+        let late = Disposition::Late { item: lamp(Some("8"), 50), newer_at_ms: 100 };
+        let dispositions = stored(&rules, &[]).apply_messages(messages.into(), &Names::default());
+        assert_eq!(dispositions, [Disposition::Applied, late, Disposition::Applied, Disposition::Applied]);
     }
 
     #[test]
@@ -474,13 +446,13 @@ mod tests {
         let foreign = |at_ms| vec![arrival(Item { site: "other".into(), ..lamp(Some("9"), at_ms) })];
         let mut update = stored(&rules, &[]);
         for at_ms in [50, 200] {
-            assert!(matches!(update.apply_messages(foreign(at_ms), &names)[..], [Verdict::Refused(_)]));
-            assert!(matches!(update.apply_to_removed_site(foreign(at_ms), &names)[..], [Verdict::Refused(_)]));
+            assert!(matches!(update.apply_messages(foreign(at_ms), &names)[..], [Disposition::Refused(_)]));
+            assert!(matches!(update.apply_to_removed_site(foreign(at_ms), &names)[..], [Disposition::Refused(_)]));
         }
         assert_eq!((update.changes.len(), &update.states["a"].item), (0, &lamp(Some("10"), 100)));
 
         update.retire("shop", Some(300));
-        assert_eq!(update.apply_messages(foreign(400), &names), [Verdict::Applied]);
+        assert_eq!(update.apply_messages(foreign(400), &names), [Disposition::Applied]);
         assert_eq!(update.states["a"].item.site, "other");
     }
 
@@ -524,29 +496,6 @@ mod tests {
         apply(&mut update, &[(Some("10"), 300)]);
         let kinds: Vec<_> = update.changes.iter().map(|change| change.kind).collect();
         assert_eq!(kinds, [ChangeKind::Gone, ChangeKind::Back]);
-    }
-
-    #[test]
-    fn a_watch_fires_at_its_limit_only_for_a_tracked_product() {
-        let price_below = "9 EUR".parse().ok();
-        let watches = [Watch { item_id: "a".into(), recipient: String::new(), price_below, back_in_stock: false }];
-        for (product, alerts) in [("shop", 1), ("other", 0)] {
-            let rules = Rules::default().with_products([product.to_owned()]);
-            let mut update = stored(&rules, &watches);
-            apply(&mut update, &[(Some("9"), 200)]);
-            assert_eq!(update.alerts.len(), alerts, "{product}");
-        }
-    }
-
-    #[test]
-    fn a_watch_fires_once_although_the_price_vanishes_in_between() {
-        let rules = Rules::default();
-        let price_below = "9 EUR".parse().ok();
-        let watch = Watch { item_id: "a".into(), recipient: String::new(), price_below, back_in_stock: false };
-        let mut update = stored(&rules, &[watch]);
-        apply(&mut update, &[(Some("8"), 200), (None, 300), (Some("7"), 400)]);
-        let alerts: Vec<_> = update.alerts.iter().map(|alert| (alert.change_id, alert.events.as_slice())).collect();
-        assert_eq!(alerts, [(8, &[Event::PriceBelow][..])]);
     }
 
     #[test]

@@ -18,6 +18,7 @@ use symphony_adapters::{
 use symphony_client::WebClient;
 use symphony_config::Config;
 use symphony_manager::{Fetchers, ManagerRole};
+use symphony_prices_scraper::ProductReader;
 use symphony_routes::{ManagerError, PipelineError};
 use symphony_scraper::{Connections, LatestFindings, Leader, Progress, ScrapeError, Upload};
 use symphony_service::ServiceError;
@@ -36,9 +37,13 @@ use crate::data_folder;
 
 /// The manager fetches lists and previews with the client of the scraper, so that the same rules hold for both.
 pub(crate) const FETCHERS: Fetchers = Fetchers {
+    phrasing: crate::tracker::phrasing,
     download: |link, known, tls| Box::pin(symphony_scraper::download(link, known, tls)),
     preview: |site, tls, browser, progress| {
-        Box::pin(symphony_scraper::preview::for_pages(site, tls, browser, progress).map_err(|error| error.to_string()))
+        Box::pin(
+            symphony_scraper::preview::for_pages(site, &ProductReader, tls, browser, progress)
+                .map_err(|error| error.to_string()),
+        )
     },
     is_beside_scraper: true,
 };
@@ -107,7 +112,7 @@ impl Launcher {
             config: self.config.clone(),
             fetches_files: has_ftp(&self.config),
             fetchers: Some(FETCHERS),
-            leader_api: symphony_web::leader_api,
+            leader_api: crate::tracker::leader_api,
             broker: Arc::clone(&self.broker),
             database: self.database.clone(),
             // `serve` has checked its database.
@@ -130,6 +135,7 @@ impl Launcher {
     ) -> impl Future<Output = Result<(), ScrapeError>> + Send + use<> {
         let settings = self.config.scraper.clone();
         let connections = Connections {
+            reader: &ProductReader,
             tls: self.tls.clone(),
             broker: Arc::clone(&self.broker),
             leader: Some(Leader::InProcess(Arc::new(leader))),

@@ -24,6 +24,7 @@ mod overridden;
 mod private_files;
 mod roles;
 mod serve;
+pub mod tracker;
 
 use std::{io, process::ExitCode, time::Duration};
 

@@ -6,6 +6,7 @@ use std::error::Error;
 
 use symphony_config::Config;
 use symphony_manager::Fetchers;
+use symphony_prices_scraper::ProductReader;
 use symphony_service::shutdown::Shutdown;
 
 use crate::{cli::roles::RoleCommand, dev, launcher::FETCHERS, private_files, serve};
@@ -15,14 +16,14 @@ pub(crate) async fn run(command: &RoleCommand, mut config: Config, shutdown: Shu
     let shutdown = shutdown.token().clone();
     private_files::keep(command, &config);
     match command {
-        RoleCommand::Web(_) => Box::pin(symphony_web::run(&config, symphony_manager::openapi, shutdown)).await?,
+        RoleCommand::Web(_) => Box::pin(symphony_web::run(&config, crate::tracker::web_parts(), shutdown)).await?,
         RoleCommand::Manager(_) => {
             let fetchers = Fetchers { is_beside_scraper: false, ..FETCHERS };
-            symphony_manager::run(config, fetchers, symphony_web::leader_api, shutdown).await?;
+            symphony_manager::run(config, fetchers, crate::tracker::leader_api, shutdown).await?;
         }
         RoleCommand::Scraper(options) => {
             config.scraper.sites.iter_mut().filter(|_| options.once).for_each(|site| site.every = None);
-            symphony_scraper::role::run(config, shutdown).await?;
+            symphony_scraper::role::run(config, &ProductReader, shutdown).await?;
         }
         RoleCommand::Shop(_) => symphony_shop::run(config, shutdown).await?,
         RoleCommand::Ftp(_) => ftp::run(config, shutdown).await?,

@@ -69,7 +69,7 @@ pub(crate) async fn run(folder: &Path, mut config: Config, shutdown: Cancellatio
     let mut launcher = Launcher::new(config, tls, Arc::clone(&broker), database.clone());
     let leader = OnlyNode { url: listeners.node_url, status: node.status(), client: launcher.api_client()? };
     let stop_node = CancellationToken::new();
-    let node = task::spawn(node.serve(Hangups::none(), None, symphony_manager::openapi, stop_node.clone()));
+    let node = task::spawn(node.serve(Hangups::none(), None, crate::tracker::web_parts(), stop_node.clone()));
 
     let work = async {
         wait_until_writable(&leader).await;

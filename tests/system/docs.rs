@@ -267,7 +267,7 @@ fn every_file_that_is_named_exists() {
 
 /// The documentation of these modules has tables whose rows begin with some functions and their file.
 fn every_function_of_a_walk_exists() {
-    let modules = ["model/src/alert.rs", "model/src/update.rs", "model/prices/src/watchlist.rs"];
+    let modules = ["model/src/alert.rs", "node-linux/prices/model/src/watchlist.rs"];
     let steps: Vec<_> = modules.into_iter().flat_map(|module| Page::read(module).walk_steps()).collect();
     assert!(steps.len() > 15, "{steps:?}");
     for (functions, file) in steps {

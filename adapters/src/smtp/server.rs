@@ -31,7 +31,7 @@ use super::{
     receipt::{Receipt, RefusedRecipient},
     refusal::{Step, classify},
     replies::BoundedReplies,
-    xoauth2::{SentTokens, TokenLogin, Verdict},
+    xoauth2::{SentTokens, TokenAnswer, TokenLogin},
 };
 use crate::{task, tls::Refusal};
 
@@ -160,15 +160,15 @@ impl SmtpServer {
             return Err(self.failure(mismatch::NO_OAUTH));
         }
         let first = login.tokens.token(None).await?;
-        if matches!(login.present(connection, &first, sent).await?, Verdict::Accepted) {
+        if matches!(login.present(connection, &first, sent).await?, TokenAnswer::Accepted) {
             return Ok(());
         }
 
         let second = login.tokens.token(Some(&first)).await?;
         quit(mem::replace(connection, self.greet(timeout).await?.0));
         match login.present(connection, &second, sent).await? {
-            Verdict::Accepted => Ok(()),
-            Verdict::Refused(error) => Err(error),
+            TokenAnswer::Accepted => Ok(()),
+            TokenAnswer::Refused(error) => Err(error),
         }
     }
 

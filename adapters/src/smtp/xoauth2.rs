@@ -37,7 +37,7 @@ pub(super) struct SentTokens {
 }
 
 /// How a server has answered a token.
-pub(super) enum Verdict {
+pub(super) enum TokenAnswer {
     Accepted,
     Refused(MailError),
 }
@@ -52,7 +52,7 @@ impl TokenLogin {
         connection: &mut AsyncSmtpConnection,
         token: &str,
         sent: &mut SentTokens,
-    ) -> Result<Verdict, MailError> {
+    ) -> Result<TokenAnswer, MailError> {
         let failure = |error| classify(Step::Session, &error);
         let credentials = Credentials::new(self.user.clone(), token.to_owned());
         let response = STANDARD.encode(Mechanism::Xoauth2.response(&credentials, None).map_err(failure)?);
@@ -72,10 +72,10 @@ impl TokenLogin {
         }
 
         match reply {
-            Ok(_) => Ok(Verdict::Accepted),
+            Ok(_) => Ok(TokenAnswer::Accepted),
             // Servers that cannot check a token answer with 454. Other temporary codes, such as 421, mean a busy server.
             Err(error) if error.is_permanent() || error.status().map(u16::from) == Some(454) => {
-                Ok(Verdict::Refused(MailError::from_fault(OauthFault::RefusedToken, failure(error).reason())))
+                Ok(TokenAnswer::Refused(MailError::from_fault(OauthFault::RefusedToken, failure(error).reason())))
             }
             Err(error) => Err(failure(error)),
         }

@@ -7,7 +7,7 @@
 use symphony_adapters::sql::Connector;
 
 /// The statements and expressions of one database.
-pub(crate) struct Dialect {
+pub struct Dialect {
     /// Phrases of PostgreSQL with their replacements. They apply to every statement, in this order.
     phrases: &'static [(&'static str, &'static str)],
     /// Settings of the connection that runs migrations.
@@ -87,7 +87,7 @@ impl Dialect {
 
     /// Returns a query that reads `columns` of some items once for each row of the query `each`. `some` has the clauses
     /// from `FROM` on, and calls the value of that row `one.column1`.
-    pub(crate) fn for_each(&self, each: &str, columns: &str, some: &str) -> String {
+    pub fn for_each(&self, each: &str, columns: &str, some: &str) -> String {
         self.for_each.replace("$COLUMNS", columns).replace("$SOME", some).replace("$EACH", each)
     }
 }

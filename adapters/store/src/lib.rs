@@ -4,31 +4,33 @@
 //! that has been replaced cannot write: the call returns [`DatabaseError::Fenced`], and has changed nothing. Every call
 //! may return [`DatabaseError::Unavailable`].
 //!
-//! What counts as a change, which alert it raises and whether a list is held are functions of `symphony-model` and
-//! `symphony-prices`. The store reads their inputs, and writes their results. It makes a few decisions itself, between its statements:
+//! What counts as a change, which alert it raises and whether a list is held are functions of `symphony-model`.
+//! The store reads their inputs, and writes their results. It makes a few decisions itself, between its statements:
 //!
 //! - `fence::ownership`: which cluster the database belongs to.
-//! - `alerts::raised`, `prices::watchlist::after_check`: which of several alerts about one change are kept or merged.
+//! - `alerts::raised`: which of several alerts about one change are kept or merged.
 //! - `alerts::bundle`: how many alerts share a mail.
 //! - `lists::queue`: which list is read next.
 //! - `lists::resumption`: which items come back with a feed that is added again.
 //!
-//! An item passes these files on its way to a mail. Only offers, lists and tracked products need those in the last column.
+//! An item passes these files on its way to a mail:
 //!
-//! | step | files | below `prices` |
-//! |---|---|---|
-//! | check the token | `write` | |
-//! | store the item | `items::messages`, `items::inbox`, `items::update`, `items::row` | `products::matching`, `lists::steps` |
-//! | store its alerts | `alerts::raised` | `offers`, `watchlist::after_check` |
-//! | end their wait | `deferred` | `watchlist::rounds` |
-//! | bundle them | `alerts::bundle`, `alerts::told`, `mails::outbox` | |
-//! | hand out the mail | `mails::claims` | |
+//! | step | files |
+//! |---|---|
+//! | check the token | `write` |
+//! | store the item | `items::messages`, `items::inbox`, `items::update`, `items::row` |
+//! | store its alerts | `alerts::raised` |
+//! | end their wait | `deferred` |
+//! | bundle them | `alerts::bundle`, `alerts::told`, `mails::outbox` |
+//! | hand out the mail | `mails::claims` |
+//!
+//! An application joins these transactions as an [`Extension`]. The public modules are those that it needs for its own tables.
 //!
 //! A statement is a constant in PostgreSQL's SQL, and `dialect` has all that SQLite spells differently. `search` and
 //! `transfer` compose their statements, and a few others vary a phrase. `log.filter = "sqlx::query=debug"` shows each as an escaped
 //! string, without the values of its parameters.
 //!
-//! A module uses only those above it, except that some call `prices`, `erasure::barriers` and `search::segments`.
+//! A module uses only those above it, except that some call `erasure::barriers` and `search::segments`.
 //!
 //! This crate promises nothing to other programs.
 
@@ -39,18 +41,20 @@ mod dialect;
 mod heavy;
 
 /// Runs statements: their parameters, their rows, and pages of rows.
-mod query {
-    pub(crate) mod cursor;
+pub mod query {
+    pub mod cursor;
     pub(crate) mod large_rows;
-    pub(crate) mod row;
-    pub(crate) mod session;
+    pub mod row;
+    pub mod session;
     pub(crate) mod sweep;
-    pub(crate) mod value;
+    pub mod value;
 }
+
+mod extension;
 
 mod store;
 
-mod write;
+pub mod write;
 
 /// The migrations: runs them when the store is opened, and tries them for `config check --connect`.
 mod schema {
@@ -61,13 +65,13 @@ mod schema {
     mod requirements;
 }
 
-mod preferences;
+pub mod preferences;
 
 /// The outbox of mails, webhooks and messages to services.
-mod mails {
+pub mod mails {
     pub(crate) mod channels;
     mod claims;
-    pub(crate) mod outbox;
+    pub mod outbox;
     mod settled;
     pub(crate) mod stuck;
 }
@@ -82,8 +86,8 @@ mod fence {
 }
 
 /// The history of items.
-mod changes {
-    pub(crate) mod history;
+pub mod changes {
+    pub mod history;
     mod merge;
     mod packed;
     pub(crate) mod scan;
@@ -101,42 +105,46 @@ mod definitions {
 }
 
 /// The runs of each site, and the summaries of their changes.
-mod sites {
-    pub(crate) mod health;
+pub mod sites {
+    pub mod health;
     pub(crate) mod listed;
+    pub(crate) mod managed;
     mod overview;
-    pub(crate) mod runs;
+    pub mod runs;
     pub(crate) mod summary;
 }
 
 /// Alerts on their way into the outbox.
-mod alerts {
+pub mod alerts {
     pub(crate) mod bundle;
-    pub(crate) mod raised;
+    pub mod raised;
     pub(crate) mod silence;
-    mod told;
+    pub mod told;
+    pub(crate) mod watches;
 }
 
 /// Writes items, and remembers their messages.
-mod items {
+pub mod items {
     pub(crate) mod batch;
+    mod former_amounts;
     mod inbox;
     mod late;
     mod lost_messages;
     pub(crate) mod messages;
     mod misread;
-    pub(crate) mod present;
+    pub mod present;
     mod removal;
     mod retirement;
     mod row;
     mod row_locks;
     mod trace;
     pub(crate) mod trial;
-    pub(crate) mod update;
+    pub mod update;
 }
 
 /// Reads items: one by its id, or lists by search, filter and order.
 mod search {
+    mod falls;
     mod filter;
     mod items;
     pub(crate) mod list;
@@ -149,11 +157,11 @@ mod search {
 }
 
 /// The notices about problems: their begin, their end and their withdrawal.
-mod notices {
+pub mod notices {
     mod fraction_limits;
-    pub(crate) mod lifecycle;
+    pub mod lifecycle;
     pub(crate) mod muted_limits;
-    pub(crate) mod receivers;
+    pub mod receivers;
 }
 
 /// Files from the FTP server.
@@ -178,39 +186,6 @@ mod lists {
     mod versions;
 }
 
-/// What only the price tracker needs.
-mod prices {
-    mod falls;
-    mod former_prices;
-    pub(crate) mod offers;
-    pub(crate) mod watches;
-
-    /// The items of several sites that are one product, and the shops behind them.
-    pub(crate) mod products {
-        mod comparison;
-        pub(crate) mod matches;
-        pub(crate) mod matching;
-        pub(crate) mod sources;
-    }
-
-    /// Tracked products.
-    pub(crate) mod watchlist {
-        pub(crate) mod after_check;
-        mod check;
-        pub(crate) mod edit;
-        mod health;
-        pub(crate) mod list;
-        mod overdue;
-        mod pictures;
-        mod rounds;
-        mod row;
-        pub(crate) mod run;
-        pub(crate) mod same_product;
-        pub(crate) mod tracked;
-        mod unsent;
-    }
-}
-
 /// What scrapers ask for: when each site is due, and what its run compares with.
 mod work {
     mod baseline;
@@ -224,7 +199,7 @@ mod credentials;
 
 mod dead_letters;
 
-mod deferred;
+pub mod deferred;
 
 /// Erases an item, a source or a file, and keeps it from coming back.
 mod erasure {
@@ -265,6 +240,7 @@ pub use self::{
     deferred::Deferred,
     definitions::latest::{DefinitionHead, Revised},
     erasure::job::{ErasureJob, IsList},
+    extension::{Extension, ItemCodes, NoExtension},
     fence::{
         admission::{Owner, OwnerCheck},
         ownership::{Identity, Ownership},
@@ -282,16 +258,8 @@ pub use self::{
         channels::{MAIL_SERVER, ReceiverSettings},
         stuck::StuckNotices,
     },
-    prices::{
-        products::matches::MatchChoice,
-        watchlist::{
-            edit::ProductEdit,
-            list::{ProductLabel, ProductSet, ProductTexts},
-            run::{ProductRun, Products},
-        },
-    },
     rollback::Rollback,
-    run_messages::RunReport,
+    run_messages::{ManagedResult, RunReport},
     schema::check::check,
     search::{scan::ItemScan, segments::SearchIndexer},
     sites::summary::RunSummary,

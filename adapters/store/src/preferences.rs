@@ -36,16 +36,14 @@ impl Store {
     }
 }
 
-pub(crate) async fn read<T: DeserializeOwned>(session: &mut Session, name: &str) -> Result<Option<T>, DatabaseError> {
+/// Returns the value with this name, if it is stored.
+pub async fn read<T: DeserializeOwned>(session: &mut Session, name: &str) -> Result<Option<T>, DatabaseError> {
     let json: Option<String> = session.run("SELECT value FROM preferences WHERE name = $1", &[&name]).await?.value()?;
     json.as_deref().map(row::parse).transpose()
 }
 
-pub(crate) async fn set(
-    write: &mut Write,
-    name: &str,
-    preference: &(impl Serialize + Sync),
-) -> Result<(), DatabaseError> {
+/// Stores a value under a name.
+pub async fn set(write: &mut Write, name: &str, preference: &(impl Serialize + Sync)) -> Result<(), DatabaseError> {
     write.session.run(SET, &[&name, &value::json(preference)?]).await.map(drop)
 }
 

@@ -2,6 +2,7 @@
 //!
 //! Several messages share a transaction, and most of its statements.
 
+use async_trait::async_trait;
 use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::{Notice, Rules},
@@ -16,7 +17,6 @@ use crate::changes::history;
 use crate::definitions::names;
 use crate::items::update::{self, Step, Steps};
 use crate::notices::lifecycle::{self, Observation};
-use crate::prices::watchlist::run::ProductRun;
 use crate::query::value;
 use crate::sites::runs::RunRows;
 use crate::sites::summary;
@@ -28,8 +28,20 @@ use crate::write::Write;
 pub enum RunReport<'a> {
     /// A message about any site. Its notice is sent if the message's result shows that the site has broken or recovered.
     Site(&'a RunMessage, Option<Box<Notice>>),
-    /// The result of a tracked product's check.
-    Product(ProductRun<'a>),
+    /// A message with the result of a managed site, and the application's answer to it.
+    Managed(&'a RunMessage, Box<dyn ManagedResult + 'a>),
+}
+
+/// The application's part in storing the result of a site that it manages. It takes the place of the site's notice.
+#[async_trait]
+pub trait ManagedResult: Send + Sync {
+    /// Returns the name under which the application knows the site.
+    fn site(&self) -> &str;
+
+    /// Applies the result, and returns whether the leader's tasks may have work now.
+    ///
+    /// `previous_at_ms` is the start of the previous run that has had a result.
+    async fn apply(&self, write: &mut Write, previous_at_ms: Option<i64>) -> Result<bool, DatabaseError>;
 }
 
 /// The effects of some messages.
@@ -99,7 +111,7 @@ impl Store {
 impl RunReport<'_> {
     fn message(&self) -> &RunMessage {
         match self {
-            Self::Site(message, _) | Self::Product(ProductRun { message, .. }) => message,
+            Self::Site(message, _) | Self::Managed(message, _) => message,
         }
     }
 }
@@ -146,9 +158,9 @@ async fn store(write: &mut Write, reports: &[RunReport<'_>], rules: &Rules) -> R
         };
 
         match report {
-            RunReport::Product(run) if run.site.name == site => {
+            RunReport::Managed(_, managed) if managed.site() == site => {
                 rows.save(write).await?;
-                effects.has_work_due |= Box::pin(run.check(write, before.result_started_at_ms)).await?;
+                effects.has_work_due |= managed.apply(write, before.result_started_at_ms).await?;
             }
             RunReport::Site(_, Some(notice)) => {
                 let observation = Observation {
@@ -160,8 +172,8 @@ async fn store(write: &mut Write, reports: &[RunReport<'_>], rules: &Rules) -> R
                 };
                 effects.has_work_due |= lifecycle::observe(write, observation).await?.is_some();
             }
-            // The product has another name than the caller knows, or the site has no notice to send.
-            RunReport::Product(_) | RunReport::Site(..) => {}
+            // The site has another name than the caller knows, or no notice to send.
+            RunReport::Managed(..) | RunReport::Site(..) => {}
         }
         rows.finish(site, started_at_ms, result)?;
 

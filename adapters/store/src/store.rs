@@ -1,18 +1,20 @@
 //! The handle of the database.
 
-use std::{collections::HashSet, fmt, sync::Arc, time::Duration};
+use std::{fmt, sync::Arc, time::Duration};
 
 use futures_util::future::BoxFuture;
 use symphony_adapters::sql::{Database, DatabaseError, Lock};
-use symphony_prices_model::comparison::offer_table::OfferTable;
 use tokio::{
-    sync::{Mutex, Notify, watch},
+    sync::{Notify, watch},
     time::{Instant, timeout},
 };
 
-use crate::confirmed::ConfirmedChanges;
-use crate::dialect::Dialect;
-use crate::query::session::{Parameters, Rows, Session};
+use crate::{
+    confirmed::ConfirmedChanges,
+    dialect::Dialect,
+    extension::{Extension, NoExtension},
+    query::session::{Parameters, Rows, Session},
+};
 
 /// Time without a write after which the store of a sole writer is at rest.
 const REST_AFTER: Duration = Duration::from_secs(5);
@@ -33,22 +35,11 @@ pub struct Store {
     pub(crate) written_at: Option<watch::Sender<Instant>>,
     /// The latest reading of the clock, if no other process writes. A store at rest does not save it.
     pub(crate) clock_read_at_ms: watch::Sender<Option<i64>>,
-    pub(crate) offers: Arc<Mutex<Option<CachedOffers>>>,
+    pub(crate) extension: Arc<dyn Extension>,
     pub(crate) new_file: Arc<Notify>,
     pub(crate) confirmed: ConfirmedChanges,
     /// Whether the reader has a login or a token.
     pub(crate) is_for_owner: bool,
-}
-
-/// The offers of the sources that were compared last.
-pub(crate) struct CachedOffers {
-    pub(crate) table: OfferTable,
-    /// The sites of which it has all present items.
-    pub(crate) sites: HashSet<String>,
-    /// The id of the latest change before the offers were read.
-    pub(crate) last: i64,
-    /// The counter `change_ids.regrouped` at that time. It rises when items get another product or site without a change.
-    pub(crate) regrouped: i64,
 }
 
 /// Omits the pool, whose URL may hold a password.
@@ -63,6 +54,18 @@ impl Store {
     #[must_use]
     pub fn for_reader(&self, is_owner: bool) -> Self {
         Self { is_for_owner: is_owner, ..self.clone() }
+    }
+
+    /// Lets an application take part in the transactions of this handle and its clones.
+    #[must_use]
+    pub fn with_extension(self, extension: Arc<dyn Extension>) -> Self {
+        Self { extension, ..self }
+    }
+
+    /// Returns the application's part in the store.
+    #[must_use]
+    pub fn extension(&self) -> &dyn Extension {
+        &*self.extension
     }
 
     /// Declares that only this handle and its clones write. Periodic tasks can then [rest](Store::rest).
@@ -163,7 +166,7 @@ impl Store {
             admission: None,
             written_at: None,
             clock_read_at_ms: watch::Sender::default(),
-            offers: Arc::default(),
+            extension: Arc::new(NoExtension),
             new_file: Arc::default(),
             confirmed: ConfirmedChanges::default(),
             is_for_owner: false,
@@ -177,7 +180,8 @@ impl Store {
         }
     }
 
-    pub(crate) async fn session(&self) -> Result<Session, DatabaseError> {
+    /// Returns a connection for reading.
+    pub async fn session(&self) -> Result<Session, DatabaseError> {
         Ok(Session { connection: self.database.session().await?, dialect: self.dialect })
     }
 
@@ -195,7 +199,7 @@ impl Store {
     }
 
     /// Runs one query outside a transaction.
-    pub(crate) fn read<'a>(
+    pub fn read<'a>(
         &'a self,
         statement: &'static str,
         parameters: Parameters<'a>,

@@ -4,22 +4,28 @@
 //! at once if the row has another token. Triggers of the schema refuse every change of data in a transaction without the
 //! current token, so code that skips [`Write::begin`] cannot write either.
 
+use std::sync::Arc;
+
 use futures_util::future::BoxFuture;
 use serde::Deserialize;
 use symphony_adapters::sql::DatabaseError;
 use symphony_model::records::{Leader, Token};
 
-use crate::confirmed::{AddedChanges, ConfirmedChanges};
-use crate::definitions::latest::DefinitionHead;
-use crate::fence::admission;
-use crate::query::session::{Parameters, Session};
-use crate::store::Store;
+use crate::{
+    confirmed::{AddedChanges, ConfirmedChanges},
+    definitions::latest::DefinitionHead,
+    extension::Extension,
+    fence::admission,
+    query::session::{Parameters, Session},
+    store::Store,
+};
 
 /// A transaction with the current token. The promotion of a new leader waits until the transaction ends.
-pub(crate) struct Write {
-    pub(crate) session: Session,
+pub struct Write {
+    /// The connection of the transaction.
+    pub session: Session,
     /// The start of the transaction, in milliseconds since the Unix epoch, by the database's clock.
-    pub(crate) now_ms: i64,
+    pub now_ms: i64,
     /// The term of the token.
     pub(crate) term: u64,
     /// The state of the definitions when the transaction began.
@@ -32,6 +38,7 @@ pub(crate) struct Write {
     pub(crate) indexed_until_ms: i64,
     /// Whether another client may have locked the row of an item that this transaction has read.
     pub(crate) may_meet_lock: bool,
+    pub(crate) extension: Arc<dyn Extension>,
     /// Remembers `added` after the commit, so that the process notices if the database loses these changes.
     confirmed: ConfirmedChanges,
 }
@@ -75,11 +82,13 @@ impl Write {
             has_erased: false,
             indexed_until_ms: i64::MAX,
             may_meet_lock: false,
+            extension: store.extension.clone(),
             confirmed: store.confirmed.clone(),
         })
     }
 
-    pub(crate) async fn commit(self) -> Result<(), DatabaseError> {
+    /// Commits the transaction.
+    pub async fn commit(self) -> Result<(), DatabaseError> {
         let statement = self.session.dialect.commit;
         self.end(statement).await
     }
@@ -100,11 +109,7 @@ impl Write {
     }
 
     /// Runs the last statement and commits. Returns the number of rows that the statement has changed.
-    pub(crate) async fn finish(
-        mut self,
-        statement: &'static str,
-        parameters: Parameters<'_>,
-    ) -> Result<u64, DatabaseError> {
+    pub async fn finish(mut self, statement: &'static str, parameters: Parameters<'_>) -> Result<u64, DatabaseError> {
         let changed = self.session.run(statement, parameters).await?.changed();
         self.commit().await.map(|()| changed)
     }
@@ -130,7 +135,7 @@ impl Store {
     }
 
     /// Begins a transaction for the leader with this token.
-    pub(crate) fn write<'a>(&'a self, token: &'a Token) -> BoxFuture<'a, Result<Write, DatabaseError>> {
+    pub fn write<'a>(&'a self, token: &'a Token) -> BoxFuture<'a, Result<Write, DatabaseError>> {
         Box::pin(async { Write::begin(self, self.transaction().await?, token).await })
     }
 

@@ -4,13 +4,14 @@
 //! The candidates for an item are the rules that are filed under its words, its values and its site, and the rules that
 //! name none of these.
 
-mod products;
+mod managed;
 
 use std::collections::{HashMap, HashSet};
 
 use aho_corasick::AhoCorasick;
 use serde_json::Value;
 
+pub use self::managed::Scope;
 use super::Rule;
 use crate::{
     item::{Item, nested},
@@ -31,10 +32,8 @@ pub struct Rules {
     by_value: HashMap<String, HashMap<String, Places>>,
     by_site: HashMap<String, Places>,
     others: Places,
-    /// The sites that `cheaper_than` names.
-    rivals: HashSet<String>,
-    /// The sites that are tracked products, with or without a rule.
-    products: HashSet<String>,
+    /// The sites that the application manages, with or without a rule.
+    managed_sites: HashSet<String>,
 }
 
 impl Rules {
@@ -82,7 +81,6 @@ impl FromIterator<Rule> for Rules {
                 (None, None, None) => &mut index.others,
             };
             places.push(place);
-            index.rivals.extend(rule.cheaper_than.clone());
         }
         let (words, by_word): (Vec<_>, Vec<_>) = by_word.into_iter().unzip();
         match AhoCorasick::new(&words) {

@@ -1,35 +1,21 @@
-//! Decides what a person has been told already. One memory serves all rules, watches and products.
+//! Decides what a person has been told already. One memory serves all rules and watches.
 //!
 //! An alert is left out in three cases:
 //!
 //! 1. It is the same event as one that was told: another rule has reported its change, or another site has seen it.
 //! 2. Its number only wobbles around a limit. `excursion` decides that.
-//! 3. It only repeats the last price of its offer, or a recent return to stock. `offer_news` decides that.
+//! 3. It only repeats an amount of money, or a recent return to stock. `money_news` decides that.
 //!
-//! The third case needs an alert whose events are all falls of a price, reached targets or `back_in_stock`. So an alert
-//! about a sensor's reading meets only the first two.
+//! An alert about a sensor's reading meets only the first two. Webhooks get all alerts.
 //!
-//! Webhooks get all alerts.
-//!
-//! For example, a person has the target €200 for a table, and its price changes six times:
-//!
-//! | change | price | alert |
-//! |---|---|---|
-//! | 1 | €249 → €199 | told, and stored as [`News`] |
-//! | 2 | €199 → €205 | none |
-//! | 3 | €205 → €199 | left out: since change 1, the price has stayed less than 5 % above €199 |
-//! | 4 | €199 → €249 | none |
-//! | 5 | €249 → €205 | none |
-//! | 6 | €205 → €199 | told: the price has been €249 since change 1 |
-//!
-//! The changes 3 and 6 look the same. Only the item's history tells them apart, so change 6 takes these steps:
+//! For the last two cases, only the item's history can tell. So an alert takes these steps:
 //!
 //! 1. [`PendingNews::new`] takes all that the alert says.
-//! 2. [`PendingNews::search_history`] finds that it may repeat the news of change 1, and returns a [`HistorySearch`].
-//! 3. [`HistorySearch::add_page`] takes the changes 5 to 1, and needs no further page.
-//! 4. [`share`] finds that the person lacks the news. The store then writes [`PendingNews::news`] to the database.
+//! 2. [`PendingNews::search_history`] finds that it may repeat earlier news, and returns a [`HistorySearch`].
+//! 3. [`HistorySearch::add_page`] takes the item's earlier changes, until it needs no further page.
+//! 4. [`share`] finds who lacks the news. The store then writes [`PendingNews::news`] to the database.
 
-mod offer_news;
+mod money_news;
 
 use std::collections::BTreeMap;
 
@@ -37,8 +23,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use url::Url;
 
-pub use self::offer_news::may_repeat;
-use self::offer_news::{EarlierPrice, OfferNews};
+pub use self::money_news::may_repeat;
+use self::money_news::{EarlierPrice, MoneyNews};
 use super::{Event, NumberLimit, Recipients, excursion::Excursion};
 use crate::{
     change::{Change, ChangeKind},
@@ -68,7 +54,7 @@ pub struct News {
     /// An item with neither counts as in stock, so that its `back_in_stock` can repeat an earlier one. For its other
     /// events, this has no effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    offer: Option<OfferNews>,
+    offer: Option<MoneyNews>,
     /// The limits that the change has crossed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     limits: Vec<NumberLimit>,
@@ -109,8 +95,8 @@ pub struct Share {
 impl PendingNews {
     /// Returns the news of a change that is reported for these events.
     ///
-    /// `limits` are those of the alert's rules, crossed or not. `cause` is the item's own change, if `change` is that of a
-    /// tracked product.
+    /// `limits` are those of the alert's rules, crossed or not. `cause` is the item's own change, if the application shows
+    /// another `change` in its place.
     pub fn new(change: &Change, events: &[Event], limits: &[NumberLimit], cause: Option<&Change>) -> Self {
         let Change { id, kind, item_id, site, at_ms, values, .. } = change;
         let limits: Vec<_> = limits.iter().filter(|limit| limit.is_crossed_by(values)).cloned().collect();
@@ -123,7 +109,7 @@ impl PendingNews {
             item_id: Some(item_id.clone()),
             after_ms: values.old_at_ms,
             at_ms: *at_ms,
-            offer: OfferNews::new(change, events),
+            offer: MoneyNews::new(change, events),
             limits,
         };
 
@@ -286,7 +272,7 @@ fn outcome(change: &Change) -> Value {
     // For an item with a price or a stock, these two are the outcome, unless only other fields have changed.
     let values = &change.values;
     let has_price_or_stock = values.price.is_some() || values.stock.is_some() || values.old_stock.is_some();
-    if has_price_or_stock && let Some(of_offer) = offer_news::outcome(change) {
+    if has_price_or_stock && let Some(of_offer) = money_news::outcome(change) {
         return of_offer;
     }
 

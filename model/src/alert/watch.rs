@@ -1,4 +1,4 @@
-//! Watches: the rules for the price and the stock of one item.
+//! Watches: the rules for one item.
 
 use serde::Deserialize;
 

@@ -3,7 +3,7 @@
 //! Messages arrive out of order, and some arrive twice. So a message counts only if it is later than the stored content, and
 //! later than the last message that has confirmed that content. [`order`] defines "later", also for wrong clocks.
 
-use super::{Change, ChangeKind, ChangedValues, PriceNotes, order};
+use super::{Change, ChangeKind, ChangedValues, MoneyNotes, order};
 use crate::{
     clock::{follows_step_back, is_far_ahead},
     definition::Names,
@@ -64,8 +64,8 @@ pub struct Notes {
     pub gone_at_ms: Option<i64>,
     /// Equals `gone_at_ms` if the item is gone only because it is no longer tracked.
     pub retired_at_ms: Option<i64>,
-    /// The earlier price and stock of an offer. They stay empty for other items.
-    pub prices: PriceNotes,
+    /// The earlier amount of money and stock. They stay empty for an item that has neither.
+    pub money: MoneyNotes,
 }
 
 impl ItemState {
@@ -107,7 +107,7 @@ impl ItemState {
         if kind == MessageKind::Repeated && !differs {
             self.confirm(at_ms, now_ms);
         } else {
-            self.notes.prices.note(&values, at_ms);
+            self.notes.money.note(&values, at_ms);
             self.replace(item, kind, now_ms);
         }
 
@@ -184,7 +184,7 @@ impl ItemState {
     pub(crate) fn catch_up(&mut self, latest: Option<&Change>) {
         // An item that was scraped after it had left is back.
         self.notes.gone_at_ms = self.notes.gone_at_ms.filter(|gone_ms| *gone_ms >= self.item.scraped_at_ms);
-        self.notes.prices = PriceNotes::from_latest_change(&self.item, latest);
+        self.notes.money = MoneyNotes::from_latest_change(&self.item, latest);
     }
 
     /// Returns a time that counts as later than all that is known of the item. That is `at_ms` if it is late enough.
@@ -225,7 +225,7 @@ impl ItemState {
         self.notes.gone_at_ms = Some(at_ms);
         self.mark_notes_dirty();
 
-        // A gone offer keeps its last price, but has no stock.
+        // A gone item keeps its last amount of money, but has no stock.
         let values = ChangedValues { stock: None, retired: self.is_retired(), ..self.compared_with(&self.item) };
         self.change(ChangeKind::Gone, at_ms, values, now_ms)
     }
@@ -274,7 +274,7 @@ impl ItemState {
     /// Returns the differences between the content and a later state.
     fn compared_with(&self, item: &Item) -> ChangedValues {
         let mut values = ChangedValues::between(Some(&self.item), item);
-        self.notes.prices.add_last_known(&mut values, &self.item, item);
+        self.notes.money.add_last_known(&mut values, &self.item, item);
         values
     }
 

@@ -14,7 +14,7 @@ use std::{
 
 use crate::{item::Money, text::fold};
 
-use super::{KeylessRows, LastList, ListEffect, judgement::EVIDENCE_ROWS_MAX, price_moves::PriceMoves};
+use super::{KeylessRows, LastList, ListEffect, amount_moves::AmountMoves, judgement::EVIDENCE_ROWS_MAX};
 
 /// Longest name or number that is compared, in characters.
 const LABEL_LEN_MAX: usize = 120;
@@ -238,8 +238,8 @@ impl ItemComparison {
         cases
     }
 
-    pub(super) fn price_moves(&self, sheet: usize) -> PriceMoves {
-        let mut moves = PriceMoves::new(self.sample.unchanged_prices.get(sheet).copied().unwrap_or_default());
+    pub(super) fn amount_moves(&self, sheet: usize) -> AmountMoves {
+        let mut moves = AmountMoves::new(self.sample.unchanged_prices.get(sheet).copied().unwrap_or_default());
         for (row, stored) in self.pairs().filter(|(row, _)| row.sheet == sheet) {
             if let Some(price) = &stored.price {
                 moves.add(row, price);

@@ -1,4 +1,4 @@
-//! Judges a price list against the last one of its feed.
+//! Judges a list against the last one of its feed.
 //!
 //! | difference | storing the list | result |
 //! |---|---|---|
@@ -7,21 +7,18 @@
 //!
 //! New prices, goods that come and go, and a new date in a title are no differences.
 //!
-//! Each submodule compares one aspect: the `columns`, the `titles` above the table, the `keys` of the rows, the other columns
-//! and sheets that might have the prices (`rivals`), and the `end` of the file.
+//! Each submodule compares one aspect: the `columns`, the `keys` of the rows, the sheets that are not read (`rivals`), and
+//! the `end` of the file.
 
 mod columns;
 mod end;
 mod keys;
 mod rivals;
-#[cfg(test)]
-mod tests;
-mod titles;
 
-use crate::feed::{ColumnRole, ListState};
+use crate::feed::ListState;
 use serde::{Deserialize, Serialize};
 
-use super::{ItemComparison, LastList, ListReading, PriceList, price_moves::PriceMoves};
+use super::{ItemComparison, LastList, ListReading, PriceList, amount_moves::AmountMoves};
 
 /// Most rows that are shown for one difference.
 pub(super) const EVIDENCE_ROWS_MAX: usize = 3;
@@ -74,13 +71,19 @@ pub struct ListDifference {
 /// Decides what becomes of a list that has been read, and compared with the stored `items`.
 ///
 /// `last` is the list that the feed has stored before. Without it, the list is held only if it lacks most items.
-pub fn judge(list: &PriceList, last: Option<&LastList>, items: &ItemComparison) -> ListJudgement {
+/// `compare_more` adds what an application finds on each sheet, after the comparison of its columns.
+pub fn judge(
+    list: &PriceList,
+    last: Option<&LastList>,
+    items: &ItemComparison,
+    compare_more: impl Fn(&SheetPair<'_>, &mut Findings),
+) -> ListJudgement {
     let mut findings = Findings::default();
     if let Some((last, now)) = last.zip(list.report.reading.as_ref()) {
-        compare_sheets(list, &last.reading, now, items, &mut findings);
+        compare_sheets(list, &last.reading, now, items, compare_more, &mut findings);
         keys::compare(list, &last.reading, now, items, &mut findings);
         if let Some((before, now)) = last.reading.outline.as_ref().zip(now.outline.as_ref()) {
-            let moves_on_first_sheet = items.price_moves(0);
+            let moves_on_first_sheet = items.amount_moves(0);
             rivals::compare_sheets(&list.settings, &before.sheets, &now.sheets, &moves_on_first_sheet, &mut findings);
             end::compare(&list.settings, &before.end, &now.end, items, &mut findings);
         }
@@ -125,32 +128,44 @@ fn shortened(mut differences: Vec<ListDifference>) -> Vec<ListDifference> {
 }
 
 /// One sheet of a list beside the same sheet of the last list.
-struct SheetPair<'a> {
-    list: &'a PriceList,
-    before: &'a ListReading,
-    now: &'a ListReading,
-    /// How the prices on this sheet have moved.
-    moves: PriceMoves,
+pub struct SheetPair<'a> {
+    /// The whole list.
+    pub list: &'a PriceList,
+    /// The sheet in the last list. A new sheet is its own predecessor, so that its columns show no difference.
+    pub before: &'a ListReading,
+    /// The sheet in this list.
+    pub now: &'a ListReading,
+    /// The sheet of the last list that has had these items; none if all are new.
+    pub origin: Option<&'a ListReading>,
+    /// How the amounts on this sheet have moved.
+    pub moves: AmountMoves,
 }
 
 /// The differences so far.
 #[derive(Default)]
-struct Findings {
+pub struct Findings {
     grave: Vec<ListDifference>,
     slight: Vec<ListDifference>,
     /// The sheet that is being compared, if the list has several.
     sheet: Option<String>,
+    /// The number of the grave differences that were found before that sheet.
+    earlier_grave_count: usize,
 }
 
 impl Findings {
     /// Adds a grave difference.
-    fn hold(&mut self, reason: impl Into<String>, evidence: &[String]) {
+    pub fn hold(&mut self, reason: impl Into<String>, evidence: &[String]) {
         self.grave.push(self.difference(reason.into(), evidence));
     }
 
     /// Adds a slight difference.
-    fn tell(&mut self, reason: impl Into<String>, evidence: &[String]) {
+    pub fn tell(&mut self, reason: impl Into<String>, evidence: &[String]) {
         self.slight.push(self.difference(reason.into(), evidence));
+    }
+
+    /// Returns whether the sheet that is being compared has a grave difference.
+    pub fn holds_sheet(&self) -> bool {
+        self.grave.len() > self.earlier_grave_count
     }
 
     fn difference(&self, reason: String, evidence: &[String]) -> ListDifference {
@@ -159,12 +174,13 @@ impl Findings {
     }
 }
 
-/// Compares the titles, columns and prices of each sheet that is read.
+/// Compares each sheet that is read with its predecessor.
 fn compare_sheets(
     list: &PriceList,
     last: &ListReading,
     next: &ListReading,
     items: &ItemComparison,
+    compare_more: impl Fn(&SheetPair<'_>, &mut Findings),
     findings: &mut Findings,
 ) {
     let has_one_sheet = next.further_sheets.is_empty();
@@ -172,6 +188,7 @@ fn compare_sheets(
 
     for (place, now) in next.sheets().enumerate() {
         findings.sheet = now.sheet.clone().filter(|_| !has_one_sheet);
+        findings.earlier_grave_count = findings.grave.len();
 
         // Find this sheet in the last list. A sheet with a new name takes the place of one that has vanished, unless it is
         // one of several and all its goods are new.
@@ -182,33 +199,12 @@ fn compare_sheets(
             predecessor = vanished.next();
         }
 
-        // The titles of a sheet state the terms of its prices, such as "net" or "per 100". The old terms are those of
-        // the predecessor. Known goods without one have had the terms of the last list's first sheet, which is `last`
-        // itself. New goods have had no terms, so nothing can differ.
-        let sheet_of_old_terms = predecessor.or(has_known_goods.then_some(last));
-        let old_terms = sheet_of_old_terms.and_then(|sheet| sheet.outline.as_ref()).map(|outline| &outline.terms);
-
-        // A new sheet is compared with itself, so that its columns show no difference.
+        // Known goods without a predecessor are taken to come from the last list's first sheet, which is `last` itself.
+        let origin = predecessor.or(has_known_goods.then_some(last));
         let before = predecessor.unwrap_or(now);
-        let pair = SheetPair { list, before, now, moves: items.price_moves(place) };
-        let earlier_grave_count = findings.grave.len();
+        let pair = SheetPair { list, before, now, origin, moves: items.amount_moves(place) };
         columns::compare(&pair, findings);
-
-        // The remaining comparisons only protect prices.
-        if now.heading(ColumnRole::Price).is_none() {
-            continue;
-        }
-        if let Some((old_outline, outline)) = before.outline.as_ref().zip(now.outline.as_ref()) {
-            let old_terms = old_terms.unwrap_or(&outline.terms);
-            titles::compare(&pair, old_terms, &outline.terms, findings);
-            rivals::compare_columns(old_outline, outline, &pair.moves, findings);
-        }
-
-        // A jump is named only if no other column or title explains it.
-        let is_explained = findings.grave.len() > earlier_grave_count;
-        if pair.moves.do_most_jump() && !is_explained {
-            findings.hold("most prices jump, vanish or change their currency", &pair.moves.jumps);
-        }
+        compare_more(&pair, findings);
     }
     findings.sheet = None;
 }

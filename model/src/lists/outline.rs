@@ -1,4 +1,6 @@
-//! The shape of a price list, apart from its items. The reader writes it, and [`super::judge`] compares two of them.
+//! The shape of a list, apart from its items. The reader writes it, and [`super::judge`] compares two of them.
+//!
+//! An application writes and compares `terms` and `columns`. They are defined here, because they are stored with the rest.
 
 use crate::text::fold;
 use serde::{Deserialize, Serialize};
@@ -62,6 +64,13 @@ pub struct PriceSource {
     /// A few of its rows, in words. Only a judgement needs them.
     #[serde(skip)]
     pub examples: Vec<String>,
+}
+
+impl PriceSource {
+    /// Returns the column or sheet with the same name among those of another list.
+    pub fn find_in<'s>(&self, sources: &'s [Self]) -> Option<&'s Self> {
+        sources.iter().find(|source| is_same_name(&source.name, &self.name))
+    }
 }
 
 /// How a column or a sheet relates to the prices that are read.

@@ -45,7 +45,7 @@ pub struct NoticeKey {
 pub enum Subject {
     /// The tracked products that share an outage.
     Outage {
-        /// See `OutageId::kind` in `symphony-prices`.
+        /// The application numbers its kinds of outages.
         kind: String,
         /// The shop whose check has caused the notice.
         shop: KeyName,

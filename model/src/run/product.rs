@@ -2,7 +2,6 @@
 
 mod expected;
 mod identity;
-pub mod titles;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -19,12 +19,16 @@ use symphony_model::{
     secret::PLACEHOLDER,
 };
 use symphony_notify::{Line, MailAccount, Notices, dry_run, encoded, many, sample};
+use symphony_prices_model::alerts::PriceObserver;
 
 use super::{
     definitions,
     manager::{self, ManagerTarget, format_time},
 };
-use crate::output::{self, one_line};
+use crate::{
+    output::{self, one_line},
+    tracker,
+};
 
 /// Longest request to the manager.
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -149,7 +153,7 @@ async fn send_sample(config: &Config, manager_url: &str, rule: &Rule, alert: Opt
         None => Err("set mail.url and mail.to in this configuration".to_owned()),
     };
     let mail = mailer.as_ref().map_err(String::as_str);
-    let notices = Notices::new(config.web.public_url.as_deref().unwrap_or(manager_url));
+    let notices = Notices::new(config.web.public_url.as_deref().unwrap_or(manager_url), tracker::phrasing());
     let channel =
         Recipients { rival: rule.cheaper_than.clone(), limits: rule.limits.clone(), ..rule.recipients.clone() };
     sample::send(mail, &tls, &notices, &channel.split([].into_iter(), Duration::ZERO), alert).await
@@ -157,8 +161,9 @@ async fn send_sample(config: &Config, manager_url: &str, rule: &Rule, alert: Opt
 
 async fn try_rules(client: &WebClient, url: &str, rules: &[Rule], last: u32) -> Result<Trial, ClientError> {
     let changes = latest_changes(client, url, last).await?;
+    let observer = PriceObserver::default();
     let mut items = HashMap::new();
-    for id in rules.iter().flat_map(|rule| dry_run::needed_items(rule, &changes)) {
+    for id in rules.iter().flat_map(|rule| dry_run::needed_items(rule, &changes, &observer)) {
         if let Entry::Vacant(place) = items.entry(id) {
             let path = format!("/v1/items/{}", encoded(place.key()));
             place.insert(client.get_json(url, &path, TIMEOUT).await?);
@@ -166,9 +171,9 @@ async fn try_rules(client: &WebClient, url: &str, rules: &[Rule], last: u32) -> 
     }
     let tried = |rule: &Rule| RuleTrial {
         rule: rule.recipients.rule.clone(),
-        alerts: dry_run::alerts(rule, &changes, &items),
+        alerts: dry_run::alerts(rule, &changes, &items, &observer),
         sample: None,
-        channel: rule.alert_recipients(),
+        channel: rule.for_alert().recipients,
     };
     Ok(Trial { changes: changes.len(), rules: rules.iter().map(tried).collect() })
 }
@@ -202,7 +207,7 @@ fn describe(trial: &Trial) -> String {
             many(trial.changes as u64, "change")
         );
         for Alert { change, .. } in alerts.iter().rev().take(SHOWN_MAX) {
-            let line = one_line(&format!("{}  {}", change.site, Line::new(change, channel)));
+            let line = one_line(&format!("{}  {}", change.site, Line::new(change, channel, &*tracker::phrasing())));
             let _ = writeln!(text, "  {}  {line}", format_time(change.at_ms));
         }
         if alerts.len() > SHOWN_MAX {

@@ -12,6 +12,7 @@ use symphony_model::{
     definition::Kind,
     item::{Item, Source},
 };
+use symphony_prices_scraper::ProductReader;
 use symphony_scraper::preview::{self, Preview, SAVED_SIZE_MAX};
 use url::Url;
 
@@ -146,8 +147,14 @@ fn preview_site(options: &PreviewOptions, config: &Config) -> Result<(Site, Prev
     let tls = config.tls.client().map_err(|error| format!("[tls]: {error}"))?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| error.to_string())?;
-    let preview =
-        runtime.block_on(preview::run(&site, &tls, config.scraper.browser.as_deref(), options.pages.get(), saved));
+    let preview = runtime.block_on(preview::run(
+        &site,
+        &ProductReader,
+        &tls,
+        config.scraper.browser.as_deref(),
+        options.pages.get(),
+        saved,
+    ));
     Ok((site, preview.map_err(|error| error.to_string())?))
 }
 

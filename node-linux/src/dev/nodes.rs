@@ -126,7 +126,7 @@ impl Nodes {
         let task = task::spawn(node.serve(
             Hangups::none(),
             Some(self.control.clone()),
-            symphony_manager::openapi,
+            crate::tracker::web_parts(),
             stop.clone(),
         ));
         *state = NodeState::Running(RunningNode { stop, task });

@@ -37,6 +37,7 @@ use std::{path::Path, sync::Arc, time::Duration};
 use recorder::{Folder, Recorder};
 use symphony_adapters::tls::Tls;
 use symphony_config as config;
+use symphony_prices_scraper::ProductReader;
 use symphony_scraper::{Connections, Progress, ScrapeError};
 use symphony_test_support::in_time_with_progress;
 use tokio::sync::watch;
@@ -85,8 +86,11 @@ async fn run_sites(
     let settings = config::Scraper { sites: sites.to_vec(), run_messages: false, ..settings.clone() };
     let tls = Tls::new(None).unwrap();
     let findings = watch::Sender::default();
-    symphony_scraper::run(&settings, Connections { tls, broker, leader: None, upload, progress, findings, shutdown })
-        .await
+    symphony_scraper::run(
+        &settings,
+        Connections { reader: &ProductReader, tls, broker, leader: None, upload, progress, findings, shutdown },
+    )
+    .await
 }
 
 /// Returns settings that extract elements of class `item`, keyed by their id, and follow links that contain `/p`.

@@ -9,6 +9,7 @@ use symphony_model::{
     item::Item,
     run::{RunMessage, RunResult},
 };
+use symphony_prices_scraper::ProductReader;
 use symphony_scraper::Connections;
 use symphony_test_support::in_time;
 use tokio::sync::watch;
@@ -34,6 +35,7 @@ async fn run(tracked: &Tracked) -> Told {
     symphony_adapters::tls::install_provider();
     let (before, folder) = (tracked.broker.count(), Folder::new());
     let connections = Connections {
+        reader: &ProductReader,
         tls: Tls::new(None).unwrap(),
         broker: Arc::clone(&tracked.broker) as _,
         leader: None,

@@ -94,8 +94,9 @@ impl Node {
         config.api.private = false;
         config.mail.reports = true;
         config.mail.files = config::FileMails::Each;
-        let openapi = symphony_manager::openapi;
-        let state = WebState::new(config, "", database.clone(), leadership.clone(), bearer(), Health::new(), openapi);
+        let parts = symphony::tracker::web_parts();
+        let state = WebState::new(config, "", database.clone(), leadership.clone(), bearer(), Health::new(), parts);
+        let database = state.database.clone();
         tokio::spawn(web::serve([listener.into()], state, Router::new(), stop.clone()));
         Self { url, database, election, leadership, _stop: stop.drop_guard(), folder }
     }

@@ -11,6 +11,7 @@ use symphony_model::{
     records::{MailText, Token},
     run::{RunFinding, RunResult},
 };
+use symphony_prices_store::Prices as _;
 use symphony_store::{Bundle, Store};
 use symphony_tests::database::Database;
 
@@ -99,9 +100,8 @@ async fn close_summaries(database: &Database, token: &Token) {
 
 /// Releases the alerts whose first run has ended.
 pub(super) async fn release(store: &Store, token: &Token) {
-    let word = &|_, _: &_, _: &_| unreachable!("no product is tracked");
-    let products = symphony_store::Products { sites: &[].into(), rules: &Rules::default(), word };
-    store.release(token, &store.deferred().await.unwrap(), &products).await.unwrap();
+    let deferred = store.deferred().await.unwrap();
+    store.release_after_first_runs(token, deferred.keys().map(String::as_str).collect()).await.unwrap();
 }
 
 async fn an_alert_survives_its_leader_and_is_bundled_once(url: String) {
@@ -258,7 +258,7 @@ async fn an_offer_that_passes_that_of_another_site_is_reported_once(url: String)
         Store::store_items(&database, &token, &[message], &rules).await.unwrap();
         assert_eq!(mails(&database, &token).await.len(), usize::from(is_reported), "{site} {price}");
     }
-    assert_eq!(database.offers_of("mine").await.unwrap().0.len(), 3);
+    assert_eq!(database.prices().offers_of("mine").await.unwrap().0.len(), 3);
 }
 
 async fn a_digest_waits_for_its_time_and_keeps_its_changes(url: String) {

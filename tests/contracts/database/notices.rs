@@ -11,6 +11,7 @@ use symphony_model::{
     notice::Presence,
     records::Token,
 };
+use symphony_prices_store::{Prices as _, TrackedSites};
 use symphony_store::{FetchedFile, Store};
 
 use super::{alerts::text, open_as_leader, promises};
@@ -68,7 +69,7 @@ async fn overdue_checks_have_one_notice_until_none_is_overdue(url: String) {
     use Presence::{Absent, Present, Unconfirmed};
     let (store, token) = open(&url).await;
     for (since_ms, presence) in (0..).zip([Unconfirmed, Present, Absent, Present, Unconfirmed, Present]) {
-        store.note_overdue_checks(&token, presence, since_ms, &text(since_ms).into()).await.unwrap();
+        store.prices().note_overdue_checks(&token, presence, since_ms, &text(since_ms).into()).await.unwrap();
     }
     assert_eq!(claim(&store, &token).await, ["3"], "the first notice was withdrawn");
 }
@@ -76,7 +77,7 @@ async fn overdue_checks_have_one_notice_until_none_is_overdue(url: String) {
 async fn overdue_checks_that_release_0_2_4_has_reported_have_no_further_notice(url: String) {
     let (store, token) = open(&url).await;
     store.set_preference(&token, "overdue_reported", &true).await.unwrap();
-    store.note_overdue_checks(&token, Presence::Present, 1, &text("Overdue").into()).await.unwrap();
+    store.prices().note_overdue_checks(&token, Presence::Present, 1, &text("Overdue").into()).await.unwrap();
     assert_eq!(claim(&store, &token).await, [""; 0]);
 }
 
@@ -87,9 +88,9 @@ async fn a_notice_with_an_unknown_key_is_never_withdrawn(url: String) {
         store.report(&token, key, &text(key).into(), &Recipients::default()).await.unwrap();
     }
 
-    store.withdraw_stale_notices(&token, &[].into(), Duration::ZERO).await.unwrap();
+    store.prices().withdraw_stale_notices(&token, TrackedSites(&[].into()), Duration::ZERO).await.unwrap();
     for presence in [Presence::Present, Presence::Absent] {
-        store.note_overdue_checks(&token, presence, 1, &text("Overdue").into()).await.unwrap();
+        store.prices().note_overdue_checks(&token, presence, 1, &text("Overdue").into()).await.unwrap();
     }
     assert_eq!(claim(&store, &token).await, keys);
 }

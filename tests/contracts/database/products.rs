@@ -5,13 +5,18 @@ use symphony_model::{
     alert::Rules,
     change::ChangeQuery,
     definition::{Entry, Kind, Source},
+    health::Staleness,
     item::{Item, Money},
-    listing::sources::{SourceRole, Staleness},
     records::{Incoming, Token},
     run::{RunFinding, RunMessage, RunResult, UnreadItem},
 };
-use symphony_prices_model::comparison::{ComparedProduct, ComparisonSelection};
-use symphony_store::{MatchChoice, Store};
+use symphony_prices_model::{
+    comparison::{ComparedProduct, ComparisonSelection},
+    sources::SourceRole,
+};
+use symphony_prices_store::{MatchChoice, Prices as _};
+use symphony_store::Store;
+use symphony_tests::database::Database;
 
 use super::{
     assert_invalid,
@@ -71,7 +76,7 @@ async fn rows(store: &Store, query: &[(&str, &str)]) -> Vec<String> {
     };
     let (mut rows, mut cursor) = (Vec::new(), None::<String>);
     loop {
-        let page = store.compare(selection.clone(), cursor.as_deref(), Some(1)).await.unwrap();
+        let page = store.prices().compare(selection.clone(), cursor.as_deref(), Some(1)).await.unwrap();
         rows.extend(page.rows.into_iter().map(words));
         cursor = page.next;
         if cursor.is_none() {
@@ -89,11 +94,11 @@ async fn the_cheapest_offer_in_stock_is_marked_in_its_own_currency(url: String) 
     assert_eq!(rows(&store, &[mine, ("undercut", "true")]).await, [pen]);
     assert_eq!(rows(&store, &[mine, ("unmatched", "true")]).await.len(), 4);
     // Only the offer of a third source tells that the two pens are the same.
-    store.forget_offers();
+    store.extension().free_memory();
     let mut found = rows(&store, &[mine, ("source", "bolt")]).await;
     found.sort();
     assert_eq!(found, ["cup null mine bolt", "pen null mine* bolt"]);
-    assert_invalid(store.compare(ComparisonSelection::default(), Some("1"), None).await);
+    assert_invalid(store.prices().compare(ComparisonSelection::default(), Some("1"), None).await);
 }
 
 async fn offers_that_together_exceed_a_page_are_compared_without_their_other_fields(url: String) {
@@ -104,7 +109,7 @@ async fn offers_that_together_exceed_a_page_are_compared_without_their_other_fie
     }
 
     let store: Store = database.into();
-    let (offers, _) = store.offers_of("mine pen").await.unwrap();
+    let (offers, _) = store.prices().offers_of("mine pen").await.unwrap();
     let names: Vec<Vec<_>> = offers.iter().map(|offer| offer.stored.item.fields.keys().collect()).collect();
     assert_eq!(names, [["gtin", "price"]; 3]);
     assert_eq!(rows(&store, &[("mine", "mine")]).await, ["pen 66.66 mine acme* bolt"]);
@@ -113,7 +118,7 @@ async fn offers_that_together_exceed_a_page_are_compared_without_their_other_fie
 async fn a_comparison_follows_every_change(url: String) {
     let ((store, token), query) = (filled(&url).await, [("mine", "mine"), ("source", "acme")]);
     // Another node has the offers in its memory.
-    let reader = Store::open(&url, None).await.unwrap();
+    let reader = Store::from(Database::open(&url).await.unwrap());
     assert_eq!(rows(&reader, &query).await, ["pen 25.0 mine acme*", "cup -20.0 mine* acme"]);
     let later = [
         offer(2, "acme cup", "€2", json!({"gtin": GTINS[1]})),
@@ -130,16 +135,16 @@ async fn a_users_choice_overrules_the_numbers_and_is_remembered(url: String) {
     let ((store, token), query) = (filled(&url).await, [("mine", "mine"), ("source", "acme")]);
     let before = rows(&store, &query).await;
     for (id, choice) in [("mine ham", MatchChoice::With("acme saw")), ("acme pen", MatchChoice::Apart)] {
-        assert!(store.choose_match(&token, id, choice).await.unwrap());
+        assert!(store.prices().choose_match(&token, id, choice).await.unwrap());
     }
-    assert!(!store.choose_match(&token, "mine pen", MatchChoice::With("unknown")).await.unwrap());
+    assert!(!store.prices().choose_match(&token, "mine pen", MatchChoice::With("unknown")).await.unwrap());
     store.store_items(&token, &[offer(2, "acme saw", "€1", json!({}))], &Rules::default()).await.unwrap();
-    for store in [&store, &Store::open(&url, None).await.unwrap()] {
+    for store in [&store, &Store::from(Database::open(&url).await.unwrap())] {
         assert_eq!(rows(store, &query).await, ["ham 200.0 mine acme*", "cup -20.0 mine* acme"]);
-        assert_eq!(store.offers_of("acme saw").await.unwrap().0.len(), 2);
+        assert_eq!(store.prices().offers_of("acme saw").await.unwrap().0.len(), 2);
     }
     for id in ["mine ham", "acme pen"] {
-        store.choose_match(&token, id, MatchChoice::ByNumbers).await.unwrap();
+        store.prices().choose_match(&token, id, MatchChoice::ByNumbers).await.unwrap();
     }
     assert_eq!(rows(&store, &query).await, before);
 }
@@ -161,7 +166,7 @@ async fn market(url: &str) -> (Store, Token) {
     let entries = [site("own", "own.test"), site("rival", "rival.test")];
     let (store, token) = with_sources(url, &entries, &[pen(1, "own", 10), pen(1, "rival", 8), pen(1, "acme", 5)]).await;
     store.declare(&token, &Source::for_node(1, vec![feed]), &[]).await.unwrap();
-    store.choose_role(&token, "own.test", Some(SourceRole::Mine)).await.unwrap();
+    store.prices().choose_role(&token, "own.test", Some(SourceRole::Mine)).await.unwrap();
     (store, token)
 }
 
@@ -204,17 +209,17 @@ async fn a_site_that_starts_at_two_hosts_is_two_shops(url: String) {
 
 async fn only_competitors_undercut_in_a_comparison_by_shop(url: String) {
     let (store, token) = market(&url).await;
-    let other_node = Store::open(&url, None).await.unwrap();
+    let other_node = Store::from(Database::open(&url).await.unwrap());
     let undercut = [BY_SHOP, ("undercut", "true")];
     assert_eq!(rows(&other_node, &undercut).await, ["pen 25.0 own.test rival.test acme*"]);
     for role in [SourceRole::Supplier, SourceRole::Mine] {
-        store.choose_role(&token, "rival.test", Some(role)).await.unwrap();
+        store.prices().choose_role(&token, "rival.test", Some(role)).await.unwrap();
         assert_eq!(rows(&other_node, &undercut).await, [""; 0]);
     }
     assert_eq!(rows(&other_node, &[("mine", "own")]).await, ["pen 100.0 own acme* rival"]);
 
-    store.choose_role(&token, "rival.test", None).await.unwrap();
-    store.choose_role(&token, "acme", Some(SourceRole::Competitor)).await.unwrap();
+    store.prices().choose_role(&token, "rival.test", None).await.unwrap();
+    store.prices().choose_role(&token, "acme", Some(SourceRole::Competitor)).await.unwrap();
     assert_eq!(rows(&other_node, &undercut).await, ["pen 100.0 own.test acme* rival.test"]);
 }
 
@@ -224,7 +229,7 @@ async fn only_a_current_offer_is_the_cheapest(url: String) {
         for by in ["site", "shop"] {
             let query = [("by", by), ("mine", "own"), ("source", "rival")];
             let selection = ComparisonSelection::from_parameters(query.into_iter()).unwrap();
-            let page = store.compare(selection, None, None).await.unwrap();
+            let page = store.prices().compare(selection, None, None).await.unwrap();
             let marks: Vec<_> = page.rows[0].offers.iter().map(|offer| (offer.stale, offer.cheapest)).collect();
             assert_eq!(marks, [(None, expected.is_some()), (expected, expected.is_none())]);
             assert_eq!(page.undercut, u64::from(expected.is_none()));
@@ -263,7 +268,7 @@ async fn only_a_current_offer_of_a_competitor_undercuts_in_a_change(url: String)
     assert_eq!(passed(pen(2, "own", 4)).await, "");
     assert_eq!(passed(pen(3, "own", 10)).await, "acme rival", "a feed without a chosen role competes");
 
-    store.choose_role(&token, "acme", Some(SourceRole::Supplier)).await.unwrap();
+    store.prices().choose_role(&token, "acme", Some(SourceRole::Supplier)).await.unwrap();
     end_rivals_run(&store, &token, 4, broken()).await;
     passed(pen(5, "own", 4)).await;
     assert_eq!(passed(pen(6, "own", 10)).await, "");

@@ -1,20 +1,21 @@
 //! Tracked products: a check, its alert and its notices are one transaction.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use serde_json::json;
 use symphony_model::{
     alert::{Envelope, Event, Limit, Notice, Recipients, Rule, Rules, Scope, Watch},
-    definition::Definition,
+    definition::{Definition, ManagedSites},
     health::{Condition, Health},
     records::Token,
     run::{
         RunMessage, RunResult,
-        product::{Identity, ProblemCause, ProductResult},
+        product::{ProblemCause, ProductResult},
     },
 };
 use symphony_prices_model::watchlist::{HealthNotice, ProductAlert, ProductView, TrackedSite};
-use symphony_store::{Bundle, ProductEdit, ProductRun, ProductSet, ProductTexts, Products, RunReport, Store};
+use symphony_prices_store::{Prices as _, ProductEdit, ProductRun, ProductSet, ProductTexts, Products, TrackedSites};
+use symphony_store::{Bundle, RunReport, Store};
 use symphony_tests::database::Database;
 
 use super::{
@@ -48,8 +49,6 @@ fn word(_: HealthNotice, product: &ProductView, _: &[ProductView]) -> Notice {
     text(format!("{:?}", product.health)).into()
 }
 
-type Sites = BTreeMap<String, Arc<TrackedSite>>;
-
 struct Tracked {
     database: Database,
     store: Store,
@@ -67,10 +66,10 @@ impl Tracked {
             TrackedSite::from_settings("shop", &json!({"start": ["https://a.example/1"], "products_only": true}))
                 .unwrap();
         let target = Limit::from_price(&"€90".parse().unwrap());
-        let alert = Rule { site: Some("shop".into()), target, scope: Scope::Product, ..rule("shop", &[]) };
+        let alert = Rule { site: Some("shop".into()), target, scope: Scope::WholeSite, ..rule("shop", &[]) };
 
         let store: Store = database.clone().into();
-        assert!(store.expected_products(&token, &[&site]).await.unwrap()[&site.name].identity.is_some());
+        assert!(store.prices().expected_products(&token, &[&site]).await.unwrap()[&site.name].identity.is_some());
         // This takes the mail about the new leader out of the way.
         assert_eq!(mails(&database, &token).await, [""; 0]);
         Self { database, store, token, site, rules: Rules::from_iter([alert]) }
@@ -89,13 +88,13 @@ impl Tracked {
     }
 
     fn rule_with_target(&self, target: &str) -> Rule {
-        let rule = self.rules.product_alert("shop").unwrap().clone();
+        let rule = self.rules.owned_by("shop").unwrap().clone();
         Rule { target: Limit::from_price(&target.parse().unwrap()), ..rule }
     }
 
     /// Withdraws the stale notices, and returns whether one is left.
-    async fn keeps_a_notice(&self, sites: &Sites) -> bool {
-        self.store.withdraw_stale_notices(&self.token, sites, Duration::ZERO).await.unwrap();
+    async fn keeps_a_notice(&self, sites: &ManagedSites) -> bool {
+        self.store.prices().withdraw_stale_notices(&self.token, TrackedSites(sites), Duration::ZERO).await.unwrap();
         self.database.has_due_mails().await.unwrap()
     }
 
@@ -112,19 +111,19 @@ impl Tracked {
         self.store_result_of(&self.site, &self.sites(), at_ms, product).await;
     }
 
-    fn sites(&self) -> Sites {
-        [(self.site.name.clone(), Arc::new(self.site.clone()))].into()
+    fn sites(&self) -> ManagedSites {
+        [(self.site.name.clone(), Arc::new(self.site.clone()) as _)].into()
     }
 
-    async fn store_result_of(&self, site: &TrackedSite, sites: &Sites, at_ms: i64, product: ProductResult) {
+    async fn store_result_of(&self, site: &TrackedSite, sites: &ManagedSites, at_ms: i64, product: ProductResult) {
         let Self { store, token, rules, .. } = self;
         let product = ProductResult { settings: site.hashes, ..product };
         let result =
             &RunResult { finished_at_ms: at_ms, complete: true, product: Some(product), ..RunResult::default() };
         let message = &RunMessage { site: site.name.clone(), ..run(at_ms, &[], Some(result.clone())) };
-        let products = Products { sites, rules, word: &word };
         for _ in 0..2 {
-            let report = RunReport::Product(ProductRun { message, result, site, products });
+            let products = Products { sites: TrackedSites(sites), rules, word: Arc::new(word) };
+            let report = RunReport::Managed(message, Box::new(ProductRun { message, result, site, products }));
             store.store_runs(token, &[report], rules).await.unwrap();
         }
     }
@@ -132,11 +131,12 @@ impl Tracked {
     async fn release(&self) {
         let Self { store, token, rules, .. } = self;
         let sites = &self.sites();
-        store.release(token, &store.deferred().await.unwrap(), &Products { sites, rules, word: &word }).await.unwrap();
+        let products = Products { sites: TrackedSites(sites), rules, word: Arc::new(word) };
+        store.prices().release_ended_rounds(token, &store.deferred().await.unwrap(), &products).await.unwrap();
     }
 
     async fn view(&self, set: ProductSet<'_>) -> Option<ProductView> {
-        let row = self.store.product_rows(set).await.unwrap().pop()?;
+        let row = self.store.prices().product_rows(set).await.unwrap().pop()?;
         Some(ProductView::new(&self.site, row, ProductAlert::default(), 0))
     }
 }
@@ -144,21 +144,21 @@ impl Tracked {
 async fn a_product_begins_with_the_history_of_its_item(url: String) {
     let tracked = Tracked::open(&url).await;
     let Tracked { store, token, site, .. } = &tracked;
-    store.edit_products(token, &[(site, ProductEdit::Title(Some("Ours".into())))]).await.unwrap();
-    store.keep_product_picture(token, site, "source", Some("data:")).await.unwrap();
+    store.prices().edit_products(token, &[(site, ProductEdit::Title(Some("Ours".into())))]).await.unwrap();
+    store.prices().keep_product_picture(token, site, "source", Some("data:")).await.unwrap();
 
     let product = tracked.view(ProductSet::AtShop("a.example")).await.unwrap();
     assert_eq!((product.price, product.lowest), ("€100".parse().ok(), "€95".parse().ok()));
-    assert_eq!(store.product_histories(&["shop"]).await.unwrap()["shop"].steps.len(), 2);
-    assert_eq!(store.product_labels().await.unwrap()["shop"].own_title, Some(product.title));
-    assert_eq!(store.product_picture("shop").await.unwrap().as_deref(), Some("data:"));
+    assert_eq!(store.prices().product_histories(&["shop"]).await.unwrap()["shop"].steps.len(), 2);
+    assert_eq!(store.prices().product_labels().await.unwrap()["shop"].own_title, Some(product.title));
+    assert_eq!(store.prices().product_picture("shop").await.unwrap().as_deref(), Some("data:"));
 }
 
 async fn the_text_of_a_row_changes_with_each_check(url: String) {
     let tracked = Tracked::open(&url).await;
     for at_ms in [10, 11] {
         tracked.check(at_ms, None).await;
-        let texts = tracked.store.product_texts().await.unwrap();
+        let texts = tracked.store.prices().product_texts().await.unwrap();
         let rows: Vec<_> = texts.iter().map(|(name, text)| (name, ProductTexts::parse(text).unwrap())).collect();
         assert!(matches!(&rows[..], [("shop", row)] if row.last_check_at_ms == Some(at_ms)), "{rows:?}");
     }
@@ -166,16 +166,16 @@ async fn the_text_of_a_row_changes_with_each_check(url: String) {
 
 async fn the_list_has_the_latest_steps_of_a_history(url: String) {
     let tracked = Tracked::open(&url).await;
-    let steps = tracked.store.latest_product_steps(&["shop", "other"], 1).await.unwrap();
+    let steps = tracked.store.prices().latest_product_steps(&["shop", "other"], 1).await.unwrap();
     assert_eq!(steps.len(), 1);
-    assert_eq!(steps["shop"], tracked.store.product_histories(&["shop"]).await.unwrap()["shop"].steps[1..]);
+    assert_eq!(steps["shop"], tracked.store.prices().product_histories(&["shop"]).await.unwrap()["shop"].steps[1..]);
 }
 
 async fn a_product_that_is_unreadable_after_a_complete_run_is_no_current_offer(url: String) {
     let tracked = Tracked::open(&url).await;
     for (at_ms, cause) in [(10, Some(ProblemCause::PickLost)), (11, None)] {
         tracked.check(at_ms, cause).await;
-        let sources = tracked.store.all_sources().await.unwrap();
+        let sources = tracked.store.prices().all_sources().await.unwrap();
         assert_eq!(sources.staleness("shop", &item(1).id).is_some(), cause.is_some());
         let site = tracked.store.with_runs(vec![Definition::undefined("shop")]).await.unwrap().remove(0);
         assert_eq!(site.condition, Some(if cause.is_some() { Condition::Broken } else { Condition::Works }));
@@ -195,7 +195,7 @@ async fn a_repeated_result_is_one_check(url: String) {
         assert_eq!(tracked.check(at_ms, cause).await, mails, "{at_ms}");
         assert_eq!(tracked.view(ProductSet::Suspect(0)).await.map(|product| product.health), problem, "{at_ms}");
     }
-    assert!(tracked.store.product_variants("shop").await.unwrap().is_empty());
+    assert!(tracked.store.prices().product_variants("shop").await.unwrap().is_empty());
 }
 
 async fn the_unsent_notice_of_a_removed_product_is_withdrawn(url: String) {
@@ -204,7 +204,7 @@ async fn the_unsent_notice_of_a_removed_product_is_withdrawn(url: String) {
     tracked.end_run(11, Some(ProblemCause::Blocked)).await;
 
     assert!(tracked.keeps_a_notice(&tracked.sites()).await);
-    assert!(!tracked.keeps_a_notice(&Sites::new()).await);
+    assert!(!tracked.keeps_a_notice(&ManagedSites::new()).await);
 }
 
 async fn a_notice_about_the_connection_waits_only_after_a_failed_check(url: String) {
@@ -214,7 +214,7 @@ async fn a_notice_about_the_connection_waits_only_after_a_failed_check(url: Stri
     let mut sites = tracked.sites();
     sites.insert("other".into(), Arc::new(other.unwrap()));
     let all_fail = async |at_ms| {
-        for site in sites.values() {
+        for site in TrackedSites(&sites).values() {
             let failure = Some(ProblemCause::Failed.into());
             tracked.store_result_of(site, &sites, at_ms, ProductResult { failure, ..ProductResult::default() }).await;
         }
@@ -224,7 +224,11 @@ async fn a_notice_about_the_connection_waits_only_after_a_failed_check(url: Stri
     all_fail(11).await;
 
     for (patience_s, is_waiting) in [(3600, true), (0, false)] {
-        store.withdraw_stale_notices(token, &sites, Duration::from_secs(patience_s)).await.unwrap();
+        store
+            .prices()
+            .withdraw_stale_notices(token, TrackedSites(&sites), Duration::from_secs(patience_s))
+            .await
+            .unwrap();
         assert_eq!(database.has_due_mails().await.unwrap(), is_waiting);
     }
     all_fail(12).await;
@@ -234,7 +238,7 @@ async fn a_notice_about_the_connection_waits_only_after_a_failed_check(url: Stri
 fn sale_under_another_title(at_ms: i64, price: &str) -> ProductResult {
     let mut sale = priced(at_ms, price).item;
     sale.title = format!("Mellandagsrea: {}", sale.title);
-    let other = Some(Identity::from_items([&sale]).into());
+    let other = Some(symphony_prices_model::identity::from_items([&sale]).into());
     let failure = Some(ProblemCause::OtherProduct.into());
     ProductResult { failure, other, ..ProductResult::default() }
 }
@@ -256,7 +260,7 @@ async fn the_unsent_notice_about_the_currency_of_a_removed_product_is_withdrawn(
     tracked.rules = Rules::from_iter([tracked.rule_with_target("£90")]);
     tracked.end_run(10, None).await;
     assert!(tracked.keeps_a_notice(&tracked.sites()).await);
-    assert!(!tracked.keeps_a_notice(&Sites::new()).await);
+    assert!(!tracked.keeps_a_notice(&ManagedSites::new()).await);
 }
 
 async fn the_unsent_notice_about_unread_items_is_withdrawn_after_a_good_run(url: String) {
@@ -266,10 +270,10 @@ async fn the_unsent_notice_about_unread_items_is_withdrawn_after_a_good_run(url:
     for key in ["unread-shop-11-0", "unread-shop-11-0-to-1"] {
         store.report(token, key, &text("Unread").into(), &Recipients::default()).await.unwrap();
     }
-    assert!(tracked.keeps_a_notice(&Sites::new()).await);
+    assert!(tracked.keeps_a_notice(&ManagedSites::new()).await);
 
     tracked.end_run(12, None).await;
-    assert!(!tracked.keeps_a_notice(&Sites::new()).await);
+    assert!(!tracked.keeps_a_notice(&ManagedSites::new()).await);
 }
 
 async fn a_question_about_a_sale_waits_and_is_one_mail(url: String) {
@@ -282,7 +286,7 @@ async fn a_question_about_a_sale_waits_and_is_one_mail(url: String) {
 
     tracked.release().await;
     assert_eq!(mails(database, token).await, ["Unreadable"]);
-    assert!(tracked.store.deferred().await.unwrap().is_empty());
+    assert!(!tracked.store.prices().has_waiting_questions().await.unwrap());
 }
 
 async fn reaching_a_changed_target_is_no_repeat(url: String) {
@@ -312,7 +316,7 @@ async fn a_watch_and_the_alert_of_its_product_are_one_alert(url: String) {
             item_id: item(1).id, recipient: String::new(), price_below: "€80".parse().ok(), back_in_stock: false
         };
     store.set_watch(token, &watch).await.unwrap();
-    assert_eq!(store.usual_watches().await.unwrap()["shop"], watch);
+    assert_eq!(store.prices().usual_watches().await.unwrap()["shop"], watch);
 
     database.store_run(token, &run(10, &[], None), &Rules::default(), None).await.unwrap();
     store.store_items(token, &[priced(11, "€70")], rules).await.unwrap();
@@ -320,8 +324,8 @@ async fn a_watch_and_the_alert_of_its_product_are_one_alert(url: String) {
     assert!(mails(database, token).await.is_empty(), "the check has not ended");
     assert_eq!(tracked.check(10, None).await, ["1"]);
 
-    store.edit_products(token, &[(site, ProductEdit::DropWatches)]).await.unwrap();
-    assert!(store.usual_watches().await.unwrap().is_empty());
+    store.prices().edit_products(token, &[(site, ProductEdit::DropWatches)]).await.unwrap();
+    assert!(store.prices().usual_watches().await.unwrap().is_empty());
 }
 
 async fn a_price_without_a_result_is_in_the_history_also_after_retention(url: String) {
@@ -329,19 +333,19 @@ async fn a_price_without_a_result_is_in_the_history_also_after_retention(url: St
     let Tracked { store, token, site, rules, .. } = &tracked;
     store.store_items(token, &[priced(11, "€80"), priced(21, "€100")], rules).await.unwrap();
     assert_eq!(tracked.check(20, None).await, ["1"]);
-    let stored = store.product_histories(&["shop"]).await.unwrap();
+    let stored = store.prices().product_histories(&["shop"]).await.unwrap();
     assert_eq!(stored["shop"].steps.len(), 4);
 
     for (before_ms, deleted) in [(0, 0), (i64::MAX, 4)] {
         assert_eq!(store.delete_changes(token, before_ms).await.unwrap(), deleted);
-        store.edit_products(token, &[(site, ProductEdit::Variant(None))]).await.unwrap();
-        assert_eq!(store.product_histories(&["shop"]).await.unwrap(), stored);
+        store.prices().edit_products(token, &[(site, ProductEdit::Variant(None))]).await.unwrap();
+        assert_eq!(store.prices().product_histories(&["shop"]).await.unwrap(), stored);
     }
 }
 
 async fn a_webhook_gets_the_alert_of_a_change_and_that_of_its_check(url: String) {
     let mut tracked = Tracked::open(&url).await;
-    let mut rule = tracked.rules.product_alert("shop").unwrap().clone();
+    let mut rule = tracked.rules.owned_by("shop").unwrap().clone();
     rule.recipients.webhook = Some("https://hook.example/".into());
     tracked.rules = Rules::from_iter([Rule { price_fell: Some(1000), changed: vec!["price".into()], ..rule }]);
 

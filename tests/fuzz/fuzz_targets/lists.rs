@@ -10,6 +10,9 @@ use std::{env, sync::LazyLock};
 use libfuzzer_sys::{Corpus, fuzz_target};
 use samples::fuzzing;
 
+/// The application with which `samples` reads the inputs.
+const APPLICATION: &dyn symphony_feed::TableReader = &symphony_prices_feed::PriceLists;
+
 static READER: LazyLock<String> = LazyLock::new(|| env::var("FUZZ_READER").unwrap_or_default());
 
 fuzz_target!(|input: &[u8]| -> Corpus {

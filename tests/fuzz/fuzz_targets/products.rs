@@ -1,4 +1,4 @@
-//! Any page yields products that keep the promises of `product::read`. The input is read as HTML, as JSON-LD and as a
+//! Any page yields products that keep the promises of `read`. The input is read as HTML, as JSON-LD and as a
 //! script.
 
 #![no_main]
@@ -8,8 +8,9 @@ use std::{collections::HashSet, time::Duration};
 use symphony_extract::{
     html::{Deadline, parse},
     locale::{Locale, Settings},
-    product::{FIELDS, Product, VARIANTS_MAX, read},
+    product::FIELDS,
 };
+use symphony_prices_extract::{Product, VARIANTS_MAX, read};
 use url::Url;
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {

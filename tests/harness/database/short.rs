@@ -1,6 +1,6 @@
 //! The store, with short forms of the calls that most tests make.
 
-use std::ops::Deref;
+use std::{ops::Deref, sync::Arc};
 
 use symphony_model::{
     alert::Rules,
@@ -8,6 +8,7 @@ use symphony_model::{
     records::{Deleted, Expired, FileState, Incoming, Leader, NewFile, Outcome, Page, StoredFile, StoredItem, Token},
 };
 use symphony_notify::wording;
+use symphony_prices_store::PriceExtension;
 use symphony_store::{DatabaseError, Identity, Store};
 
 /// A [`Store`] without rules, which writes a mail for each leader and each file.
@@ -29,9 +30,9 @@ impl From<Database> for Store {
 }
 
 impl Database {
-    /// Opens a database, and updates its schema.
+    /// Opens a database with the price tracker's part, and updates its schema.
     pub async fn open(url: &str) -> Result<Self, DatabaseError> {
-        Store::open(url, None).await.map(Self)
+        Ok(Self(Store::open(url, None).await?.with_extension(Arc::new(PriceExtension::default()))))
     }
 
     /// Raises the fence.

@@ -8,16 +8,21 @@ use std::{
 use serde_json::{Value, json};
 use symphony_model::{
     alert::{Event, Limit, Recipients, Rule, Rules, Scope},
-    change::{Candidate, Change, ItemState, MessageKind, Offers, product::Numbers},
+    change::{Change, ItemState, MessageKind},
     definition::{Catalog, Expected, Kind},
     item::{Item, Money},
-    listing::sources::Sources,
     run::{RunResult, product::ProductResult},
     schedule::{Schedule, ScheduledSite},
     update::{Raised, Update},
     work::{Ended, Poll, Running, SiteRef},
 };
-use symphony_prices_model::watchlist::{Check, History, Product, StoredFacts, TrackedSite};
+use symphony_prices_model::{
+    alerts::PriceObserver,
+    matching::Numbers,
+    offers::{Candidate, Offers},
+    sources::Sources,
+    watchlist::{Check, History, Product, StoredFacts, TrackedSite},
+};
 
 use super::{
     oracle::Record,
@@ -78,7 +83,7 @@ impl World {
         self.add_site(name, wishes.site(URL, product));
         self.rules.push(Rule {
             site: Some(name.into()),
-            scope: Scope::Product,
+            scope: Scope::WholeSite,
             target: Limit::from_price(&price(wishes.target)),
             price_rose: wishes.rises.then_some(0),
             ..rule(name, wishes.has_percentage)
@@ -126,11 +131,12 @@ impl World {
             return;
         }
         let coming: Vec<_> = items.iter().map(candidate).collect();
-        let offers = Offers::new(self.present().map(candidate).collect(), &coming, HashMap::new(), &self.sources);
-
         let rules = Rules::from_iter(self.rules.clone());
+        let offers =
+            Offers::new(self.present().map(candidate).collect(), &coming, HashMap::new(), &self.sources, &rules);
+
         let mut update = Update::new(mem::take(&mut self.states), &[], &rules, self.last_change_id(), self.now_ms);
-        update.offers = offers;
+        update.observer = Box::new(PriceObserver { offers });
         items.into_iter().for_each(|item| update.apply(item, MessageKind::New));
         update.leave(site, self.now_ms - 1);
 
@@ -205,8 +211,8 @@ impl World {
 
     fn send(&mut self, alerts: Vec<Raised>) {
         for alert in alerts {
-            let change = alert.offer.change.as_deref().or(self.changes.iter().rfind(|it| it.id == alert.change_id));
-            self.record.add_alert(&alert.recipients.rule, &json!({"events": alert.events, "change": change}));
+            let change = alert.shown_change.as_deref().or(self.changes.iter().rfind(|it| it.id == alert.change_id));
+            self.record.add_alert(&alert.rule.recipients.rule, &json!({"events": alert.events, "change": change}));
         }
     }
 

@@ -9,6 +9,7 @@ use symphony_adapters::{
     tls::Tls,
 };
 use symphony_config as config;
+use symphony_prices_scraper::ProductReader;
 use symphony_scraper::{Connections, Progress, ScrapeError, Upload, UploadError};
 use symphony_shop as shop;
 use symphony_tests::servers::disk::{self, Disk};
@@ -74,6 +75,7 @@ async fn scrape(site: &config::Site, state: &Path, broker: &Arc<dyn Broker>) -> 
         ..config::Scraper::default()
     };
     let connections = Connections {
+        reader: &ProductReader,
         tls: Tls::new(None).unwrap(),
         broker: Arc::clone(broker),
         leader: None,

@@ -111,7 +111,7 @@ impl Outbox {
             config: config::Config::default(),
             fetches_files: false,
             fetchers: None,
-            leader_api: symphony_web::leader_api,
+            leader_api: symphony::tracker::leader_api,
             broker: broker::open(&sqlite(&folder, "queue.db"), "items", None, &Tls::new(None).unwrap()).await.unwrap(),
             database: database.clone().into(),
             mailer: Some(mailer.unwrap()),

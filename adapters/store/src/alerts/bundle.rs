@@ -83,7 +83,7 @@ struct AlertRow {
     channel: String,
     change_id: i64,
     events: String,
-    /// The change of a tracked product, which is reported in place of the item's change.
+    /// A change that the application reports in place of the item's change.
     offer_change: Option<Change>,
     record: Option<ShortFields>,
 }

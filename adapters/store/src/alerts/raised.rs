@@ -29,7 +29,7 @@ const INSERT: &str = "
 batch_row! {
     /// A row of `alerts`. `channel` has the JSON of its receiver. `held_for` names the site for which the alert is deferred,
     /// and is empty otherwise.
-    pub(crate) struct NewAlert<'a> for INSERT {
+    pub struct NewAlert<'a> for INSERT {
         channel: String,
         channel_hash: String,
         change_id: i64,
@@ -57,7 +57,7 @@ struct RowKey {
 }
 
 /// Stores alerts, once for each of their receivers. Alerts about new items in a site's first run are deferred, and so are
-/// the alerts of tracked products.
+/// those that the application lets wait.
 pub(crate) async fn insert(write: &mut Write, alerts: &[Raised]) -> Result<(), DatabaseError> {
     if alerts.is_empty() {
         return Ok(());
@@ -66,17 +66,18 @@ pub(crate) async fn insert(write: &mut Write, alerts: &[Raised]) -> Result<(), D
     insert_rows(write, &rows).await
 }
 
-pub(crate) async fn insert_rows(write: &mut Write, rows: &[NewAlert<'_>]) -> Result<(), DatabaseError> {
+/// Stores the [`rows`] of some alerts.
+pub async fn insert_rows(write: &mut Write, rows: &[NewAlert<'_>]) -> Result<(), DatabaseError> {
     write.session.run(INSERT, &[&value::rows(rows)?]).await.map(drop)
 }
 
 /// Returns the first 12 bytes of the SHA-256, in hexadecimal.
-pub(crate) fn short_hash(text: &str) -> String {
+pub fn short_hash(text: &str) -> String {
     hex::encode(Sha256::digest(text).get(..12).unwrap_or_default())
 }
 
 /// Returns a row for each alert and receiver.
-pub(crate) async fn rows<'a>(write: &mut Write, alerts: &'a [Raised]) -> Result<Vec<NewAlert<'a>>, DatabaseError> {
+pub async fn rows<'a>(write: &mut Write, alerts: &'a [Raised]) -> Result<Vec<NewAlert<'a>>, DatabaseError> {
     let in_first_run = sites_in_first_run(write, alerts).await?;
     let usual = channels::read(&mut write.session).await?;
 
@@ -87,12 +88,12 @@ pub(crate) async fn rows<'a>(write: &mut Write, alerts: &'a [Raised]) -> Result<
     let mut limit_rows: HashMap<RowKey, usize> = HashMap::new();
 
     for alert in most_detailed_first(alerts) {
-        let receivers = match known_receivers.entry((value::json(&alert.recipients)?, alert.digest)) {
+        let receivers = match known_receivers.entry((value::json(&alert.rule.recipients)?, alert.rule.digest)) {
             Entry::Occupied(entry) => entry.into_mut(),
             Entry::Vacant(entry) => entry.insert(stored_receivers(alert, &usual)?),
         };
         let first_run = alert.new_on.as_deref().filter(|site| in_first_run.contains(site));
-        let deferred_for = first_run.or(alert.offer.product.as_deref());
+        let deferred_for = first_run.or(alert.waits_for.as_deref());
 
         for receiver in receivers {
             let key = RowKey { hash: receiver.hash.clone(), change_id: alert.change_id };
@@ -110,9 +111,9 @@ pub(crate) async fn rows<'a>(write: &mut Write, alerts: &'a [Raised]) -> Result<
                 change_id: alert.change_id,
                 events: value::json(&alert.events)?,
                 held_for: deferred_for.unwrap_or_default(),
-                due_at_ms: value::after(write.now_ms, alert.digest),
+                due_at_ms: value::after(write.now_ms, alert.rule.digest),
                 rank: alert.rank,
-                offer_change: alert.offer.change.as_ref().map(value::json).transpose()?,
+                offer_change: alert.shown_change.as_ref().map(value::json).transpose()?,
                 record: (!alert.record.is_empty()).then(|| value::json(&alert.record)).transpose()?,
             });
         }
@@ -135,11 +136,11 @@ async fn sites_in_first_run<'a>(write: &mut Write, alerts: &'a [Raised]) -> Resu
 /// Orders the alerts for [`INSERT`]. If several rules report one change to one person, only the first alert is stored.
 ///
 /// Alerts that name a limit come first, because only the rule's own row has that limit. Then come those that name a rival,
-/// for the same reason, and those that must not be left out as a repeated price.
+/// for the same reason, and those that must not be left out as a repetition.
 fn most_detailed_first(alerts: &[Raised]) -> Vec<&Raised> {
     let mut ordered: Vec<_> = alerts.iter().collect();
     ordered.sort_by_key(|alert| {
-        let has_details = alert.recipients.rival.is_some() || !told::may_repeat(&alert.events);
+        let has_details = alert.rule.recipients.rival.is_some() || !told::may_repeat(&alert.events);
         // False sorts before true.
         (!names_limit(alert), !has_details)
     });
@@ -148,13 +149,13 @@ fn most_detailed_first(alerts: &[Raised]) -> Vec<&Raised> {
 
 /// Returns whether an alert is for people, and its rule has a limit for a number.
 fn names_limit(alert: &Raised) -> bool {
-    !alert.recipients.limits.is_empty() && alert.recipients.webhook.is_none()
+    !alert.rule.recipients.limits.is_empty() && alert.rule.recipients.webhook.is_none()
 }
 
 /// Returns the receivers of an alert. `usual` are the channels of the Settings page.
 fn stored_receivers(alert: &Raised, usual: &[UsualChannel]) -> Result<Vec<StoredReceiver>, DatabaseError> {
     let mut receivers = Vec::new();
-    for receiver in alert.recipients.split(usual.iter().filter(|it| it.alerts), alert.digest) {
+    for receiver in alert.rule.recipients.split(usual.iter().filter(|it| it.alerts), alert.rule.digest) {
         let json = value::json(&receiver)?;
         let hash = short_hash(&value::json(&receiver.bundled_by())?);
         receivers.push(StoredReceiver { json, hash });
@@ -174,7 +175,7 @@ impl NewAlert<'_> {
         self.events = value::json(&events)?;
 
         let mut recipients: Recipients = row::parse(&self.channel)?;
-        recipients.merge(other.recipients.clone());
+        recipients.merge(other.rule.recipients.clone());
         self.channel = value::json(&recipients)?;
         Ok(())
     }

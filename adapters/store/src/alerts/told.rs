@@ -44,6 +44,12 @@ const FORGET: &str = "
     DELETE FROM told_news WHERE (subject, receiver, change_id) IN (
         SELECT subject, receiver, change_id FROM told_news WHERE told_at_ms < $1 ORDER BY told_at_ms LIMIT 5000)";
 
+const ITEMS: &str = "
+    SELECT id, url, title FROM items WHERE id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
+
+const FORGET_SUBJECTS: &str = "
+    DELETE FROM told_news WHERE subject = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
+
 batch_row! {
     struct NewRow<'a> for INSERT {
         subject: String,
@@ -70,7 +76,7 @@ pub(super) struct UntoldChanges {
 ///
 /// Usually, all receivers get the same mail. If some of them know a change already, each group gets a mail with the changes
 /// that it lacks. `usual` has the addresses of the usual recipients. `causes` has the item's own change for each alert that
-/// reports the change of a tracked product instead.
+/// shows another change instead.
 pub(super) async fn tell(
     write: &mut Write,
     recipients: &Recipients,
@@ -115,6 +121,19 @@ pub(super) async fn tell(
     write.session.run(FORGET, &[&write.now_ms.saturating_sub(KEPT_MS)]).await?;
     write.session.run(INSERT, &[&value::rows(&new_rows)?]).await?;
     Ok(mails)
+}
+
+/// Forgets the news about some items, so that reaching a changed limit is no repeat.
+pub async fn forget_news(write: &mut Write, item_ids: &[&str]) -> Result<(), DatabaseError> {
+    #[derive(Deserialize)]
+    struct ItemRow {
+        id: String,
+        url: String,
+        title: String,
+    }
+    let items: Vec<ItemRow> = write.session.run(ITEMS, &[&value::keys(item_ids.iter())?]).await?.all()?;
+    let subjects = value::keys(items.iter().map(|item| short_hash(&told::subject(&item.id, &item.url, &item.title))))?;
+    write.session.run(FORGET_SUBJECTS, &[&subjects]).await.map(drop)
 }
 
 fn pending_news(alert: &Alert, recipients: &Recipients, causes: &HashMap<i64, Change>) -> PendingNews {

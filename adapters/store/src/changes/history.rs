@@ -91,9 +91,9 @@ struct ChangeRow {
 
 /// The ids between which changes are stored.
 #[derive(Default, Deserialize)]
-pub(crate) struct Bounds {
+pub struct Bounds {
     /// The changes up to this id are deleted.
-    pub(crate) deleted: i64,
+    pub deleted: i64,
     pub(crate) last: i64,
     /// The same for the changes of late records.
     pub(crate) deleted_late: i64,
@@ -102,14 +102,16 @@ pub(crate) struct Bounds {
 
 /// The end of a range at which reading begins.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum First {
+pub enum First {
+    /// The change with the lowest id.
     Oldest,
+    /// The change with the highest id.
     Latest,
 }
 
 /// Keeps other transactions from changing items and sites until this one ends. Returns the id after which the next
 /// change follows.
-pub(crate) async fn lock(write: &mut Write) -> Result<i64, DatabaseError> {
+pub async fn lock(write: &mut Write) -> Result<i64, DatabaseError> {
     #[derive(Deserialize)]
     struct LockRow {
         last: i64,
@@ -137,7 +139,7 @@ pub(crate) async fn stored_at_ms(session: &mut Session, id: i64) -> Result<Optio
 }
 
 /// Returns a page of the changes of an item before this one, the latest first.
-pub(crate) async fn before(session: &mut Session, change: &Change) -> Result<Vec<Change>, DatabaseError> {
+pub async fn before(session: &mut Session, change: &Change) -> Result<Vec<Change>, DatabaseError> {
     let query = ChangeQuery { item: Some(change.item_id.clone()), ..ChangeQuery::default() };
     let last_id = change.id - 1;
     let page = between(session, &query, 0, last_id, First::Latest, EARLIER_MAX, Weight::PAGE_MAX).await?;
@@ -161,7 +163,8 @@ pub(crate) async fn with_ids(write: &mut Write, ids: &[i64], max: Weight) -> Res
     read(&mut write.session, WITH_IDS.to_owned(), values, max).await
 }
 
-pub(crate) async fn bounds(session: &mut Session) -> Result<Bounds, DatabaseError> {
+/// Returns which changes are stored.
+pub async fn bounds(session: &mut Session) -> Result<Bounds, DatabaseError> {
     Ok(session
         .run("SELECT deleted, last, deleted_late, last_late FROM change_ids", &[])
         .await?
@@ -170,7 +173,7 @@ pub(crate) async fn bounds(session: &mut Session) -> Result<Bounds, DatabaseErro
 }
 
 /// Returns changes of a selection whose ids are above `after` and at most `last`, as many as fit into the weight `max`.
-pub(crate) async fn between(
+pub async fn between(
     session: &mut Session,
     query: &ChangeQuery,
     after: i64,

@@ -15,6 +15,7 @@ use crate::changes::history;
 use crate::definitions::rows::{self, Row};
 use crate::lists::removed_feed;
 use crate::query::value;
+use crate::sites::managed;
 use crate::store::Store;
 use crate::write::Write;
 
@@ -30,21 +31,15 @@ const FORGET_SCRAPERS: &str = "
     DELETE FROM definition_sources WHERE digest = '' AND id LIKE 'scraper-%'
     AND NOT EXISTS (SELECT 1 FROM definition_keys WHERE key = 'source:' || definition_sources.id)";
 
-/// These give the runs, the deferred alerts and the product of the site `$1` the name `$2`. Items and changes follow in steps.
-const RENAME: [&str; 7] = [
+/// These give the runs and the deferred alerts of the site `$1` the name `$2`. Items and changes follow in steps.
+const RENAME: [&str; 3] = [
     "DELETE FROM sites WHERE name = $2 AND name <> $1",
     "UPDATE sites SET name = $2 WHERE name = $1",
     "UPDATE alerts SET held_for = $2 WHERE held_for = $1",
-    "DELETE FROM tracked_products WHERE name = $2 AND name <> $1",
-    "UPDATE tracked_products SET name = $2 WHERE name = $1",
-    "DELETE FROM product_pictures WHERE name = $2 AND name <> $1",
-    "UPDATE product_pictures SET name = $2 WHERE name = $1",
 ];
 
 /// No run of a removed site ends, so its summary and its deferred alerts wait no longer.
 const HURRY_SUMMARY: &str = "UPDATE sites SET digest_due_at_ms = 0 WHERE name = $1 AND digest_due_at_ms IS NOT NULL";
-
-const DELETE_PICTURE: &str = "DELETE FROM product_pictures WHERE name = $1";
 
 impl Store {
     /// Replaces the entries of a source. An unchanged declaration writes nothing. What the source drops is dropped for
@@ -147,7 +142,7 @@ async fn save(write: &mut Write, before: &[Row], catalog: &Catalog) -> Result<()
     rows::save(write, &changed).await?;
     for (row, new) in changed.into_iter().filter(|(_, new)| new.kind.has_items()) {
         if let Some(old) = row.map(|row| &row.body).filter(|old| old.name != new.name) {
-            for statement in RENAME {
+            for statement in RENAME.into_iter().chain(managed::RENAME) {
                 write.session.run(statement, &[&old.name, &new.name]).await?;
             }
         }
@@ -155,7 +150,7 @@ async fn save(write: &mut Write, before: &[Row], catalog: &Catalog) -> Result<()
             if new.kind == Kind::Feed {
                 removed_feed::mark_lists(write, &new.name).await?;
             }
-            for statement in [HURRY_SUMMARY, DELETE_PICTURE] {
+            for statement in [HURRY_SUMMARY, managed::REMOVE] {
                 write.session.run(statement, &[&new.name]).await?;
             }
         }

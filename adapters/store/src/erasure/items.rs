@@ -5,7 +5,7 @@ use symphony_adapters::sql::DatabaseError;
 use symphony_model::erasure::{ErasureCounts, Target};
 
 use super::job::{ErasureJob, Steps};
-use crate::prices::products::matching;
+use crate::items::update;
 use crate::query::value;
 use crate::search::segments;
 use crate::store::Store;
@@ -134,7 +134,7 @@ async fn erase_items(steps: &Steps<'_>, ids: &[String]) -> Result<(), DatabaseEr
             for statement in ITEMS {
                 write.session.run(statement, &[&keys]).await?;
             }
-            write.session.run(matching::REGROUP, &[]).await?;
+            write.session.run(update::REGROUP, &[]).await?;
         }
         steps.commit(write, begun).await?;
         if is_last {

@@ -8,6 +8,7 @@ use super::job::Steps;
 use crate::lists::last;
 use crate::notices::muted_limits;
 use crate::query::value;
+use crate::sites::managed;
 use crate::write::Write;
 
 /// The text of a finding that may have quoted an erased item.
@@ -34,10 +35,6 @@ const OF_SITE: [&str; 6] = [
     "DELETE FROM last_lists WHERE feed = $1",
 ];
 
-/// A tracked product repeats its items. It gets a new row with its next check.
-const OF_PRODUCT: [&str; 2] =
-    ["DELETE FROM tracked_products WHERE name = $1", "DELETE FROM product_pictures WHERE name = $1"];
-
 pub(super) async fn erase(steps: &Steps<'_>) -> Result<(), DatabaseError> {
     let job = steps.job;
     let (statements, names) = match &job.target {
@@ -53,7 +50,7 @@ pub(super) async fn erase(steps: &Steps<'_>) -> Result<(), DatabaseError> {
 
     let (mut write, begun) = steps.begin().await?;
     for name in &job.sources {
-        for statement in OF_PRODUCT {
+        for statement in managed::ERASE {
             write.session.run(statement, &[name]).await?;
         }
         blank_findings(&mut write, name).await?;

@@ -17,7 +17,7 @@ use symphony_model::{
     clock::is_ahead,
     item::weight::Weight,
     records::{Incoming, Outcome, Token},
-    update::{Arrival, Update, Verdict},
+    update::{Arrival, Disposition, Update},
 };
 
 use crate::definitions::{latest::DefinitionHead, names};
@@ -26,7 +26,6 @@ use crate::items::batch::{Message, MessageBatch};
 use crate::items::inbox::{self, Received};
 use crate::items::late::LateRecords;
 use crate::items::update::{self, Step, Steps};
-use crate::prices::products::matching;
 use crate::store::Store;
 use crate::write::Write;
 
@@ -50,9 +49,9 @@ struct Pending {
 /// is none.
 type Answer = Option<i64>;
 
-/// The verdicts about the messages of a batch. The maps have the places of the messages as their keys.
+/// The dispositions about the messages of a batch. The maps have the places of the messages as their keys.
 #[derive(Default)]
-struct Verdicts {
+struct Dispositions {
     answers: BTreeMap<usize, Answer>,
     refusals: BTreeMap<usize, Refusal>,
     late: LateRecords,
@@ -151,17 +150,17 @@ impl Pending {
     }
 }
 
-impl Verdicts {
-    fn add(&mut self, place: usize, verdict: Verdict) -> Result<(), DatabaseError> {
-        match verdict {
-            Verdict::Applied => {
+impl Dispositions {
+    fn add(&mut self, place: usize, disposition: Disposition) -> Result<(), DatabaseError> {
+        match disposition {
+            Disposition::Applied => {
                 self.answers.insert(place, None);
             }
-            Verdict::Late { item, newer_at_ms } => {
+            Disposition::Late { item, newer_at_ms } => {
                 self.answers.insert(place, Some(newer_at_ms));
                 self.late.push(&item)?;
             }
-            Verdict::Refused(reason) => {
+            Disposition::Refused(reason) => {
                 self.refusals.insert(place, Refusal::Reason(reason));
             }
         }
@@ -171,7 +170,7 @@ impl Verdicts {
 
 impl BatchResult {
     /// Makes a receipt for each message. `sent` and `received` are in the order of the batch.
-    fn new(sent: Vec<Sent>, received: Vec<Received>, Verdicts { answers, refusals, .. }: &Verdicts) -> Self {
+    fn new(sent: Vec<Sent>, received: Vec<Received>, Dispositions { answers, refusals, .. }: &Dispositions) -> Self {
         let mut result = Self::default();
         for (place, (Sent { id, scraped_at_ms }, received)) in sent.into_iter().zip(received).enumerate() {
             // An exact repetition shares the fate of its first copy in this batch.
@@ -231,17 +230,21 @@ pub(super) async fn write_messages(
         }
     }
     warn_of_wrong_times(&pending, write.now_ms);
-    let verdicts = Box::pin(apply_in_steps(write, pending, rules)).await?;
+    let dispositions = Box::pin(apply_in_steps(write, pending, rules)).await?;
 
-    let BatchResult { receipts, inbox_times, refused } = BatchResult::new(sent, received, &verdicts);
+    let BatchResult { receipts, inbox_times, refused } = BatchResult::new(sent, received, &dispositions);
     inbox::note_outdated(write, &inbox_times).await?;
     inbox::forget(write, &refused).await?;
-    Box::pin(verdicts.late.store(write)).await?;
+    Box::pin(dispositions.late.store(write)).await?;
     Ok(receipts)
 }
 
 /// Applies the messages a few at a time, so that neither they nor their stored items exceed [`Weight::STEP_MAX`].
-async fn apply_in_steps(write: &mut Write, pending: Vec<Pending>, rules: &Rules) -> Result<Verdicts, DatabaseError> {
+async fn apply_in_steps(
+    write: &mut Write,
+    pending: Vec<Pending>,
+    rules: &Rules,
+) -> Result<Dispositions, DatabaseError> {
     // The messages about one item may fall into several steps, so they are sorted by their times first.
     let mut remaining = VecDeque::new();
     for mut of_item in group_by_item(pending).into_values() {
@@ -250,7 +253,7 @@ async fn apply_in_steps(write: &mut Write, pending: Vec<Pending>, rules: &Rules)
     }
 
     // The outer loop limits the weight of the messages, and the inner loop the weight of their stored items.
-    let mut verdicts = Verdicts::default();
+    let mut dispositions = Dispositions::default();
     while !remaining.is_empty() {
         let len = count_fitting(&remaining);
         let is_heavy = remaining.front().is_some_and(|first| first.message.weight.exceeds(Weight::STEP_MAX));
@@ -260,10 +263,12 @@ async fn apply_in_steps(write: &mut Write, pending: Vec<Pending>, rules: &Rules)
         while let Some(Step { ids, update }) = steps.next(write, rules).await? {
             let mut groups = ids.iter().filter_map(|id| taken.remove(id)).collect();
             if write.has_erased {
-                verdicts.refusals.extend(take_erased(write, &mut groups).await?.map(|place| (place, Refusal::Erased)));
+                dispositions
+                    .refusals
+                    .extend(take_erased(write, &mut groups).await?.map(|place| (place, Refusal::Erased)));
             }
-            for (place, verdict) in apply(write, update, groups).await? {
-                verdicts.add(place, verdict)?;
+            for (place, disposition) in apply(write, update, groups).await? {
+                dispositions.add(place, disposition)?;
             }
         }
         if is_heavy {
@@ -271,7 +276,7 @@ async fn apply_in_steps(write: &mut Write, pending: Vec<Pending>, rules: &Rules)
             free_pages::release();
         }
     }
-    Ok(verdicts)
+    Ok(dispositions)
 }
 
 /// Removes the messages whose data were erased, and returns their places.
@@ -314,12 +319,12 @@ fn group_by_item(messages: impl IntoIterator<Item = Pending>) -> BTreeMap<String
 }
 
 /// Applies messages to an update, and saves the update. Each of the `groups` has the messages about one item.
-/// Returns the place and the verdict of each message.
+/// Returns the place and the disposition of each message.
 async fn apply(
     write: &mut Write,
     mut update: Update<'_>,
     groups: Vec<Vec<Pending>>,
-) -> Result<Vec<(usize, Verdict)>, DatabaseError> {
+) -> Result<Vec<(usize, Disposition)>, DatabaseError> {
     let places: Vec<_> = groups.iter().flatten().map(|pending| pending.place).collect();
     let mut arrivals: Vec<Vec<Arrival>> = Vec::with_capacity(groups.len());
     for group in groups {
@@ -328,9 +333,8 @@ async fn apply(
         arrivals.push(of_item?);
     }
 
-    // An offer is compared with those of other shops for the same product. An item without a product number has none.
     let coming: Vec<_> = arrivals.iter().flatten().map(|Arrival { item, .. }| item).collect();
-    update.offers = matching::offers(&mut write.session, &coming, &update.states).await?;
+    update::announce(write, &mut update, &coming).await?;
 
     // A site may have been renamed or removed while its messages were in the queue.
     let mut sites: Vec<_> = coming.iter().map(|item| (&*item.site, item.scraped_at_ms)).collect();
@@ -339,7 +343,7 @@ async fn apply(
     let names = names::for_messages(write, &sites).await?;
     update.follow_renames(&names);
 
-    let mut verdicts = Vec::new();
+    let mut dispositions = Vec::new();
     for mut of_item in arrivals {
         // The site gets its present name only now, because the inbox needs the hash of the message as it was sent.
         for Arrival { item, .. } in &mut of_item {
@@ -347,7 +351,7 @@ async fn apply(
         }
 
         let is_site_removed = of_item.iter().all(|Arrival { item, .. }| names.is_late(&item.site, item.scraped_at_ms));
-        verdicts.extend(if is_site_removed {
+        dispositions.extend(if is_site_removed {
             update.apply_to_removed_site(of_item, &names)
         } else {
             update.apply_messages(of_item, &names)
@@ -355,7 +359,7 @@ async fn apply(
     }
 
     update::save(write, update).await?;
-    Ok(places.into_iter().zip(verdicts).collect())
+    Ok(places.into_iter().zip(dispositions).collect())
 }
 
 /// Logs the new message that is furthest in the future, and the first with a time in seconds, if there are any.

@@ -16,7 +16,7 @@ const PAGE: &str = "
 /// Calls `visit` with the id of each item, and with the `columns` as a list.
 ///
 /// A page is one value in JSON, because the drivers take longer for a row than the database does.
-pub(crate) async fn visit<T: DeserializeOwned>(
+pub async fn visit<T: DeserializeOwned>(
     store: &Store,
     site: &str,
     columns: &'static str,

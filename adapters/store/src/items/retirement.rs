@@ -13,7 +13,6 @@ use symphony_model::{
 use crate::changes::history;
 use crate::definitions::{names, rows};
 use crate::items::update::{self, Step, Steps};
-use crate::prices::products::matching;
 use crate::store::Store;
 use crate::write::Write;
 
@@ -75,7 +74,7 @@ async fn step(write: &mut Write, definition: &mut Definition) -> Result<(), Data
     if let Some(former) = &definition.moving_from {
         for statement in MOVE {
             if write.session.run(statement, &[former, name]).await?.changed() > 0 {
-                return write.session.run(matching::REGROUP, &[]).await.map(drop);
+                return write.session.run(update::REGROUP, &[]).await.map(drop);
             }
         }
         definition.moving_from = None;

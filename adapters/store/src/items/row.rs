@@ -18,18 +18,22 @@ use serde::Deserialize;
 use serde_json::Value;
 use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
-    change::{Dirty, ItemState, LastKnown, Notes, PriceNotes, product},
-    gtin,
+    change::{Dirty, ItemState, LastKnown, MoneyNotes, Notes},
     item::{Fingerprint, Item, Money, weight::Weight},
     stock::Stock,
     text,
 };
 
-use crate::query::large_rows;
-use crate::query::session::FirstRows;
-use crate::query::value::{self, Values, batch_row};
-use crate::search::segments;
-use crate::write::Write;
+use crate::{
+    extension::{Extension, ItemCodes},
+    query::{
+        large_rows,
+        session::FirstRows,
+        value::{self, Values, batch_row},
+    },
+    search::segments,
+    write::Write,
+};
 
 /// Characters of a title that decide its place in a sorted list.
 const SORT_TITLE_LEN: usize = 40;
@@ -194,10 +198,14 @@ pub(crate) struct Batches {
 }
 
 impl Batches {
-    pub(crate) fn new(states: &BTreeMap<String, ItemState>, export_times: &[String]) -> Result<Self, DatabaseError> {
+    pub(crate) fn new(
+        states: &BTreeMap<String, ItemState>,
+        export_times: &[String],
+        extension: &dyn Extension,
+    ) -> Result<Self, DatabaseError> {
         let [mut new, mut whole, mut values, mut noted] = [const { Vec::new() }; 4];
         for state in states.values().filter(|state| state.dirty != Dirty::Nothing) {
-            let row = new_state(state, export_times);
+            let row = new_state(state, export_times, extension);
             let keys =
                 hash_of_keys(row.site, [Some(&row.sort_title), row.gtin.as_ref(), row.mpn.as_ref()], row.gone_at_ms);
             // For an UPDATE from other rows, SQLite makes several more copies than for an INSERT.
@@ -247,7 +255,7 @@ fn state(row: StateRow) -> ItemState {
         fields: row.fields,
         scraped_at_ms: row.scraped_at_ms,
     };
-    let prices = PriceNotes {
+    let money = MoneyNotes {
         old_price: row.old_price,
         price_changed_at_ms: row.price_changed_at_ms,
         price_change: row.price_change,
@@ -257,7 +265,7 @@ fn state(row: StateRow) -> ItemState {
         confirmed_at_ms: row.confirmed_at_ms,
         gone_at_ms: row.gone_at_ms,
         retired_at_ms: row.retired_at_ms,
-        prices,
+        money,
     };
     ItemState {
         item,
@@ -272,7 +280,9 @@ fn state(row: StateRow) -> ItemState {
 fn new_state<'s>(
     ItemState { item, stored_at_ms, revision, notes, .. }: &'s ItemState,
     export_times: &[String],
+    extension: &dyn Extension,
 ) -> NewState<'s> {
+    let ItemCodes { gtin, mpn } = extension.codes(item);
     // A currency is part of an index, so it must be short.
     let price = item.price().map(|(_, price)| price).filter(|price| price.currency.len() <= SORT_TITLE_LEN);
     let (price_micros, price_currency) = price.and_then(|price| Some((price.micros()?, price.currency))).unzip();
@@ -285,19 +295,19 @@ fn new_state<'s>(
         scraped_at_ms: item.scraped_at_ms,
         stored_at_ms: *stored_at_ms,
         revision: *revision,
-        gtin: gtin::from_item(item),
+        gtin,
         search_text: text::searchable(item),
         sort_title: text::fold(item.title.trim_start()).chars().take(SORT_TITLE_LEN).collect(),
         price_currency,
         price_micros,
         confirmed_at_ms: notes.confirmed_at_ms,
         gone_at_ms: notes.gone_at_ms,
-        old_price: &notes.prices.old_price,
-        price_changed_at_ms: notes.prices.price_changed_at_ms,
-        price_change: notes.prices.price_change,
-        last_known: &notes.prices.last_known,
+        old_price: &notes.money.old_price,
+        price_changed_at_ms: notes.money.price_changed_at_ms,
+        price_change: notes.money.price_change,
+        last_known: &notes.money.last_known,
         retired_at_ms: notes.retired_at_ms,
-        mpn: product::mpn(item),
+        mpn,
         stock: Stock::from_item(item),
         fingerprint: Fingerprint::without_values(item, export_times),
     }

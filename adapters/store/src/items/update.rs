@@ -5,20 +5,26 @@ use std::collections::VecDeque;
 use futures_util::future::join;
 use serde::Deserialize;
 use symphony_adapters::{sql::DatabaseError, task};
-use symphony_model::{alert::Rules, item::weight::Weight, records::Token, update::Update};
+use symphony_model::{
+    alert::Rules,
+    item::{Item, weight::Weight},
+    records::Token,
+    update::Update,
+};
 use tokio::sync::oneshot;
 
-use crate::alerts::raised;
-use crate::changes::history;
-use crate::items::row::{self, Stored};
-use crate::items::row_locks;
-use crate::prices::offers;
-use crate::prices::products::matching;
-use crate::prices::watches;
-use crate::query::value;
-use crate::search::segments;
-use crate::store::Store;
-use crate::write::Write;
+use crate::{
+    alerts::{raised, watches},
+    changes::history,
+    items::{
+        row::{self, Stored},
+        row_locks,
+    },
+    query::value,
+    search::segments,
+    store::Store,
+    write::Write,
+};
 
 /// Returns up to 500 items that an earlier release has written. Such a release has moved `stored_at_ms`, but neither
 /// `derived_at_ms` nor `summarized_at_ms`: see the module `row`.
@@ -26,6 +32,9 @@ const BEHIND: &str = "
     SELECT id, summarized_at_ms IS NULL OR summarized_at_ms <> stored_at_ms AS has_old_notes,
         (SELECT MAX(id) FROM changes WHERE item_id = items.id) AS change_id
     FROM items WHERE derived_at_ms IS NULL OR derived_at_ms <> stored_at_ms ORDER BY id LIMIT 500";
+
+/// Tells the nodes that keep items in memory that items have moved to another site or group without a change.
+pub const REGROUP: &str = "UPDATE change_ids SET regrouped = regrouped + 1";
 
 /// Fewest items that another thread prepares. Waking it costs as much as preparing some.
 const THREAD_ITEMS_MIN: usize = 16;
@@ -63,7 +72,7 @@ impl Store {
             update.catch_up(outdated.iter().map(|row| row.id.as_str()), &latest);
             save(&mut write, update).await?;
         }
-        write.finish(matching::REGROUP, &[]).await.map(|_| rows.len())
+        write.finish(REGROUP, &[]).await.map(|_| rows.len())
     }
 }
 
@@ -118,7 +127,7 @@ impl Steps {
 }
 
 /// Reads the items with the [`value::keys`] `ids`. No other transaction changes any item until this one ends.
-pub(crate) async fn read<'a>(write: &mut Write, ids: String, rules: &'a Rules) -> Result<Update<'a>, DatabaseError> {
+pub async fn read<'a>(write: &mut Write, ids: String, rules: &'a Rules) -> Result<Update<'a>, DatabaseError> {
     let last_id = history::lock(write).await?;
     let stored = row::read(write, &ids, Weight::UNLIMITED).await?;
     begin_update(write, stored, rules, last_id).await
@@ -136,20 +145,33 @@ async fn begin_update<'a>(
         let ids = value::keys(states.rows.iter().map(|state| &state.item.id))?;
         watches = write.session.run(watches::OF_ITEMS, &[&ids]).await?.all()?;
     }
-    Ok(Update::new(states.rows, &watches, rules, last_id, write.now_ms))
+    let mut update = Update::new(states.rows, &watches, rules, last_id, write.now_ms);
+    update.observer = write.extension.observer();
+    Ok(update)
+}
+
+/// Shows the application the items that an update is about to receive.
+pub(crate) async fn announce(
+    write: &mut Write,
+    update: &mut Update<'_>,
+    coming: &[&Item],
+) -> Result<(), DatabaseError> {
+    write.extension.clone().before_changes(write, update, coming).await
 }
 
 /// Writes the items, their changes and their alerts.
-pub(crate) async fn save(write: &mut Write, update: Update<'_>) -> Result<(), DatabaseError> {
-    let Update { states, mut changes, mut alerts, list, .. } = update;
+pub async fn save(write: &mut Write, update: Update<'_>) -> Result<(), DatabaseError> {
+    let Update { states, mut changes, mut alerts, list, rules, .. } = update;
+    let extension = write.extension.clone();
 
     row_locks::check(write, &states).await?;
 
     // While the database stores the changes, another thread turns the items into JSON, and frees their memory.
     let (sender, receiver) = oneshot::channel();
     let is_worth_thread = states.len() >= THREAD_ITEMS_MIN;
+    let of_thread = extension.clone();
     let preparing = task::blocking_if(is_worth_thread, move || {
-        let batches = row::Batches::new(&states, &list.export_times);
+        let batches = row::Batches::new(&states, &list.export_times, &*of_thread);
         // Nobody receives them if the writing has failed.
         drop(sender.send(batches));
     });
@@ -164,7 +186,9 @@ pub(crate) async fn save(write: &mut Write, update: Update<'_>) -> Result<(), Da
         let batches = receiver.await.map_err(|_| DatabaseError::Unavailable("the items cannot be prepared".into()))?;
         batches?.write(write).await?;
 
-        offers::drop_false_events(write, &mut alerts, &changes).await?;
+        if !alerts.is_empty() {
+            extension.after_changes(write, &mut alerts, &changes, rules).await?;
+        }
         raised::insert(write, &alerts).await
     };
 

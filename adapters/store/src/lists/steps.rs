@@ -26,6 +26,7 @@ use symphony_model::{
 use crate::changes::history;
 use crate::definitions::names;
 use crate::erasure::barriers::{self, Probe};
+use crate::items::update;
 use crate::lists::last;
 use crate::lists::versions;
 use crate::notices::{lifecycle, receivers};
@@ -33,7 +34,6 @@ use crate::query::value;
 use crate::sites::runs::RunRows;
 use crate::store::Store;
 use crate::write::Write;
-use crate::{items::update, prices::products::matching};
 
 /// Most problems in a report, beyond which refused rows are only counted.
 const PROBLEMS_MAX: usize = 20;
@@ -198,7 +198,7 @@ impl ListReading<'_> {
 
         let arrivals: Vec<_> = items.into_iter().filter_map(to_arrival).collect();
         let coming: Vec<_> = arrivals.iter().map(|row| &row.item).collect();
-        update.offers = matching::offers(&mut write.session, &coming, &update.states).await?;
+        update::announce(write, &mut update, &coming).await?;
         arrivals.into_iter().for_each(|row| update.receive(row));
         list.effect.new += update.count(&[ChangeKind::New]);
         list.effect.changed += update.count(&[ChangeKind::Changed, ChangeKind::Back]);

@@ -39,7 +39,7 @@ const INSERT: &str = "
 
 /// Those who get one notice, each in a row of its own. The column `key` of such a row ends with the text of its
 /// [`Receiver`], such as `-to-1`, so that the rows of one notice have different keys.
-pub(crate) type Receivers = BTreeMap<Receiver, Recipients>;
+pub type Receivers = BTreeMap<Receiver, Recipients>;
 
 /// The site and the id of each item that a mail tells of, so that an erasure finds the mail. A whole source has no id.
 pub(crate) type About = BTreeSet<(String, Option<String>)>;

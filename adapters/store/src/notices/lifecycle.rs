@@ -21,15 +21,17 @@ const UNSENT: &str = "
 const DELETE: &str = "DELETE FROM mails WHERE key = $1";
 
 /// The state of a problem that concerns the usual recipients.
-pub(crate) struct Observation<'a> {
-    pub(crate) subject: Subject,
+pub struct Observation<'a> {
+    /// What the problem is about.
+    pub subject: Subject,
     /// See [`NoticeKey::at_ms`].
-    pub(crate) at_ms: i64,
-    pub(crate) presence: Presence,
+    pub at_ms: i64,
+    /// Whether the problem is there.
+    pub presence: Presence,
     /// Whether the problem has had its first notice.
-    pub(crate) is_notified: bool,
+    pub is_notified: bool,
     /// The wording of this state, unless the state has none.
-    pub(crate) notice: Option<&'a Notice>,
+    pub notice: Option<&'a Notice>,
 }
 
 impl Store {
@@ -50,7 +52,7 @@ impl Store {
 }
 
 /// Begins or ends a problem, if its state asks for that. Returns what it has done.
-pub(crate) async fn observe(
+pub async fn observe(
     write: &mut Write,
     Observation { subject, at_ms, presence, is_notified, notice }: Observation<'_>,
 ) -> Result<Option<NoticeStep>, DatabaseError> {
@@ -71,7 +73,7 @@ pub(crate) async fn observe(
 }
 
 /// Adds the first notice about a problem.
-pub(crate) async fn begin(
+pub async fn begin(
     write: &mut Write,
     subject: &Subject,
     at_ms: i64,
@@ -82,7 +84,7 @@ pub(crate) async fn begin(
 }
 
 /// Ends a problem as the [`Ending`] of its kind says.
-pub(crate) async fn end(
+pub async fn end(
     write: &mut Write,
     subject: &Subject,
     at_ms: i64,
@@ -102,12 +104,12 @@ pub(crate) async fn end(
 }
 
 /// Deletes the unsent first notices about all problems of a subject.
-pub(crate) async fn withdraw(write: &mut Write, subject: &Subject) -> Result<(), DatabaseError> {
+pub async fn withdraw(write: &mut Write, subject: &Subject) -> Result<(), DatabaseError> {
     delete_unsent(write, subject, |key| key.subject == *subject).await.map(drop)
 }
 
 /// Deletes one first notice, if it is unsent.
-pub(crate) async fn withdraw_key(write: &mut Write, key: &NoticeKey) -> Result<(), DatabaseError> {
+pub async fn withdraw_key(write: &mut Write, key: &NoticeKey) -> Result<(), DatabaseError> {
     delete_unsent(write, &key.subject, |other| other == key).await.map(drop)
 }
 
@@ -128,7 +130,7 @@ async fn insert(
 }
 
 /// Deletes the unsent first notices that have the key prefix of `subject` and are outdated. Returns their keys.
-pub(crate) async fn delete_unsent(
+pub async fn delete_unsent(
     write: &mut Write,
     subject: &Subject,
     is_outdated: impl Fn(&NoticeKey) -> bool,

@@ -20,11 +20,7 @@ pub(crate) async fn usual(write: &mut Write, kind: NoticeKind) -> Result<Receive
 }
 
 /// Returns the mails and the notification services of some recipients. [`Audience::Recipient`] takes only one.
-pub(crate) async fn find(
-    write: &mut Write,
-    kind: NoticeKind,
-    recipients: &[Recipients],
-) -> Result<Receivers, DatabaseError> {
+pub async fn find(write: &mut Write, kind: NoticeKind, recipients: &[Recipients]) -> Result<Receivers, DatabaseError> {
     let usual = channels::read(&mut write.session).await?;
     match kind.policy().audience {
         Audience::Recipient => Ok(recipients.iter().flat_map(|to| outbox::receivers(to, &usual)).collect()),

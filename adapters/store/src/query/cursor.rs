@@ -8,9 +8,11 @@ const LIMIT_MAX: u32 = 200;
 
 /// Position in a list that is ordered by time and key, the latest first.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Cursor {
-    pub(crate) stored_at_ms: i64,
-    pub(crate) key: String,
+pub struct Cursor {
+    /// The number by which the list is ordered. For most lists, that is a time.
+    pub stored_at_ms: i64,
+    /// Orders the rows with the same number.
+    pub key: String,
 }
 
 impl Cursor {
@@ -18,7 +20,7 @@ impl Cursor {
     ///
     /// # Errors
     /// [`DatabaseError::Invalid`] for anything that [`Cursor::encode`] did not write for the same list.
-    pub(crate) fn decode(list: &str, text: &str) -> Result<Self, DatabaseError> {
+    pub fn decode(list: &str, text: &str) -> Result<Self, DatabaseError> {
         Self::parse(list, text)
             .filter(|cursor| cursor.encode(list) == text)
             .ok_or_else(|| DatabaseError::Invalid("the cursor is not one of this list".into()))
@@ -30,7 +32,8 @@ impl Cursor {
         Some(Self { stored_at_ms: stored_at_ms.parse().ok()?, key: key.into() })
     }
 
-    pub(crate) fn encode(&self, list: &str) -> String {
+    /// Returns the cursor as a text that is valid only for this `list`.
+    pub fn encode(&self, list: &str) -> String {
         hex::encode(format!("{list}.{}.{}", self.stored_at_ms, self.key))
     }
 }
@@ -39,7 +42,7 @@ impl Cursor {
 ///
 /// # Errors
 /// [`DatabaseError::Invalid`] outside 1 to 200.
-pub(crate) fn limit(limit: Option<u32>) -> Result<u32, DatabaseError> {
+pub fn limit(limit: Option<u32>) -> Result<u32, DatabaseError> {
     match limit.unwrap_or(LIMIT_DEFAULT) {
         limit @ 1..=LIMIT_MAX => Ok(limit),
         limit => Err(DatabaseError::Invalid(format!("the limit is {limit}, but must be 1 to {LIMIT_MAX}"))),

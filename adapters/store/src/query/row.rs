@@ -25,7 +25,7 @@ pub(crate) fn single<T: DeserializeOwned>(row: &AnyRow) -> Result<T, DatabaseErr
 }
 
 /// Reads JSON that was fetched as text.
-pub(crate) fn parse<'a, T: Deserialize<'a>>(json: &'a str) -> Result<T, DatabaseError> {
+pub fn parse<'a, T: Deserialize<'a>>(json: &'a str) -> Result<T, DatabaseError> {
     serde_json::from_str(json).map_err(|error| DatabaseError::Unavailable(format!("stored JSON: {error}")))
 }
 

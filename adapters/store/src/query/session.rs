@@ -24,17 +24,19 @@ use crate::query::value::{Parameter, Values};
 pub(crate) type Parameters<'a> = &'a [&'a dyn Parameter];
 
 /// A connection from the pool. A transaction that has not ended is rolled back when this is dropped.
-pub(crate) struct Session {
+pub struct Session {
     pub(crate) connection: sql::Session,
-    pub(crate) dialect: &'static Dialect,
+    /// The spelling of this database.
+    pub dialect: &'static Dialect,
 }
 
 /// The result of a statement.
-pub(crate) struct Rows(Answer);
+pub struct Rows(Answer);
 
 /// The first rows of a query: as many as fit into a weight, and at least one if there is any.
-pub(crate) struct FirstRows<T> {
-    pub(crate) rows: Vec<T>,
+pub struct FirstRows<T> {
+    /// The rows that fit.
+    pub rows: Vec<T>,
     /// Whether the query has further rows.
     pub(crate) is_cut: bool,
     /// How many such rows the next query should ask for. They take half of the weight, so that it is rarely cut.
@@ -43,7 +45,7 @@ pub(crate) struct FirstRows<T> {
 
 impl Session {
     /// Runs a statement. The future is boxed, or the compiler would generate its code again for each caller.
-    pub(crate) fn run(
+    pub fn run(
         &mut self,
         statement: &'static str,
         parameters: Parameters<'_>,
@@ -58,7 +60,7 @@ impl Session {
     }
 
     /// Runs a statement that is composed of constants. Input from outside belongs in `values`.
-    pub(crate) async fn run_composed(&mut self, statement: String, values: Values) -> Result<Rows, DatabaseError> {
+    pub async fn run_composed(&mut self, statement: String, values: Values) -> Result<Rows, DatabaseError> {
         self.connection.query(self.query(statement.into(), values)).await.map(Rows)
     }
 
@@ -124,17 +126,17 @@ impl Rows {
     }
 
     /// Returns each row as a struct.
-    pub(crate) fn all<T: DeserializeOwned>(self) -> Result<Vec<T>, DatabaseError> {
+    pub fn all<T: DeserializeOwned>(self) -> Result<Vec<T>, DatabaseError> {
         self.0.rows.into_iter().map(|found| row::named(&found)).collect()
     }
 
     /// Returns each row as a struct, by the text in its first column.
-    pub(crate) fn by_key<T: DeserializeOwned>(self) -> Result<HashMap<String, T>, DatabaseError> {
+    pub fn by_key<T: DeserializeOwned>(self) -> Result<HashMap<String, T>, DatabaseError> {
         self.0.rows.iter().map(|found| Ok((row::single(found)?, row::named(found)?))).collect()
     }
 
     /// Returns the first row as a struct.
-    pub(crate) fn first<T: DeserializeOwned>(self) -> Result<Option<T>, DatabaseError> {
+    pub fn first<T: DeserializeOwned>(self) -> Result<Option<T>, DatabaseError> {
         self.0.rows.first().map(row::named).transpose()
     }
 
@@ -149,12 +151,12 @@ impl Rows {
     }
 
     /// Returns the only column of each row.
-    pub(crate) fn column<T: DeserializeOwned>(self) -> Result<Vec<T>, DatabaseError> {
+    pub fn column<T: DeserializeOwned>(self) -> Result<Vec<T>, DatabaseError> {
         self.0.rows.iter().map(row::single).collect()
     }
 
     /// Returns the only column of the first row; none if there is no row, or the value is `NULL`.
-    pub(crate) fn value<T: DeserializeOwned>(self) -> Result<Option<T>, DatabaseError> {
+    pub fn value<T: DeserializeOwned>(self) -> Result<Option<T>, DatabaseError> {
         self.0.rows.first().map_or(Ok(None), row::single)
     }
 

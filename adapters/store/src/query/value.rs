@@ -25,15 +25,17 @@ const LIKE_INTEGERS: Range<f64> = 1e16..2e19;
 
 /// The values of the parameters of a statement.
 #[derive(Default)]
-pub(crate) struct Values(pub(crate) AnyArguments);
+pub struct Values(pub(crate) AnyArguments);
 
 /// A value that a statement can take. Text is made [storable](text), and a number must fit into `BIGINT`.
-pub(crate) trait Parameter: Sync {
+pub trait Parameter: Sync {
+    /// Adds the value as the next parameter.
     fn add_to(&self, values: &mut Values) -> Result<(), DatabaseError>;
 }
 
 impl Values {
-    pub(crate) fn new(parameters: &[&dyn Parameter]) -> Result<Self, DatabaseError> {
+    /// Collects the values of some parameters.
+    pub fn new(parameters: &[&dyn Parameter]) -> Result<Self, DatabaseError> {
         let mut values = Self::default();
         parameters.iter().try_for_each(|parameter| parameter.add_to(&mut values))?;
         Ok(values)
@@ -75,7 +77,7 @@ parameters! {
 macro_rules! batch_row {
     ($(#[$doc:meta])* $visibility:vis struct $name:ident<'a> for $($statement:ident),+ { $($field:ident: $type:ty,)+ }) => {
         $(#[$doc])*
-        $visibility struct $name<'a> { $($visibility $field: $type,)+ }
+        $visibility struct $name<'a> { $(#[doc = concat!("The column `", stringify!($field), "`.")] $visibility $field: $type,)+ }
 
         impl serde::Serialize for $name<'_> {
             fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
@@ -134,7 +136,7 @@ pub(crate) fn rows<T: Serialize>(rows: &[T]) -> Result<String, DatabaseError> {
 }
 
 /// Returns keys as [`rows`], each with its key in `value ->> 0`.
-pub(crate) fn keys<T: Serialize>(keys: impl Iterator<Item = T>) -> Result<String, DatabaseError> {
+pub fn keys<T: Serialize>(keys: impl Iterator<Item = T>) -> Result<String, DatabaseError> {
     rows(&keys.map(|key| [key]).collect::<Vec<_>>())
 }
 
@@ -151,7 +153,7 @@ pub(crate) fn storable(item: Item) -> Result<Item, DatabaseError> {
 }
 
 /// Returns a value as JSON.
-pub(crate) fn json(value: &impl Serialize) -> Result<String, DatabaseError> {
+pub fn json(value: &impl Serialize) -> Result<String, DatabaseError> {
     serde_json::to_string(value).map_err(|error| DatabaseError::Invalid(error.to_string()))
 }
 

@@ -1,26 +1,25 @@
-//! Reads an item by its id, a page of a list, or the offers of a product.
+//! Reads items by their ids, or a page of a list.
 
 use std::collections::HashMap;
 
 use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
-    gtin,
     item::{Item, weight::Weight},
     listing::{ItemSelection, ListedItem},
     records::Page,
 };
 
-use crate::definitions::names;
-use crate::query::cursor;
-use crate::query::value::Values;
-use crate::search::list::ItemList;
-use crate::search::order::Order;
-use crate::search::row::{self, ListedRow};
-use crate::search::scan;
-use crate::store::Store;
-
-/// The heaviest item that a table of offers holds whole. A page of Compare can have thousands.
-const OFFER_MAX: Weight = Weight { bytes: 8 * 1024, values: 200 };
+use crate::{
+    definitions::names,
+    query::{cursor, value::Values},
+    search::{
+        list::ItemList,
+        order::Order,
+        row::{self, ListedRow},
+        scan,
+    },
+    store::Store,
+};
 
 impl Store {
     /// Returns a page of a list of items, or [`DatabaseError::Invalid`] for an invalid cursor, limit or filter.
@@ -44,33 +43,29 @@ impl Store {
         Ok(row::items(&mut self.session().await?, select, Values::new(&[&id])?).await?.pop())
     }
 
-    /// Returns the items with these ids, in their order, for a table of offers. A heavy item keeps only its price and its GTIN.
-    pub async fn listed_offers(&self, ids: &[String]) -> Result<Vec<ListedItem>, DatabaseError> {
-        let mut offers = HashMap::new();
+    /// Returns the items with these ids, in their order. `shrink` gets each item that is heavier than `max`.
+    pub async fn listed_with_ids(
+        &self,
+        ids: &[String],
+        max: Weight,
+        shrink: fn(&mut Item),
+    ) -> Result<Vec<ListedItem>, DatabaseError> {
+        let mut items = HashMap::new();
         let mut unread = ids.to_vec();
         loop {
             let found = scan::by_ids(self, &unread, Weight::PAGE_MAX).await?;
             for row in found.rows {
-                let is_heavy = row.weight().exceeds(OFFER_MAX);
+                let is_heavy = row.weight().exceeds(max);
                 let (mut listed, _) = row::read(row)?;
                 if is_heavy {
-                    keep_price_and_gtin(&mut listed.stored.item);
+                    shrink(&mut listed.stored.item);
                 }
-                offers.insert(listed.stored.item.id.clone(), listed);
+                items.insert(listed.stored.item.id.clone(), listed);
             }
             if !found.is_cut {
-                return Ok(ids.iter().filter_map(|id| offers.remove(id)).collect());
+                return Ok(ids.iter().filter_map(|id| items.remove(id)).collect());
             }
-            unread.retain(|id| !offers.contains_key(id));
+            unread.retain(|id| !items.contains_key(id));
         }
     }
-}
-
-fn keep_price_and_gtin(item: &mut Item) {
-    let price = item.price().map(|(field, _)| field.to_owned());
-    let has_gtin = gtin::from_item(item).is_some();
-    item.fields.retain(|name, value| {
-        let is_gtin = has_gtin && gtin::FIELDS.contains(&name.as_str()) && (value.is_string() || value.is_number());
-        is_gtin || price.as_ref() == Some(name)
-    });
 }

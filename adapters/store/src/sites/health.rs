@@ -8,8 +8,8 @@ use symphony_model::{
     health::{Condition, HealthFacts},
     run::RunResult,
 };
-use symphony_prices_model::watchlist::ProductSummary;
 
+use crate::extension::Extension;
 use crate::query::session::Session;
 use crate::query::value::{self, Values};
 use crate::store::Store;
@@ -29,7 +29,8 @@ struct HealthRow {
     started_at_ms: i64,
     result_started_at_ms: Option<i64>,
     result: Option<RunResult>,
-    summary: Option<ProductSummary>,
+    /// What the application has stored for a managed site.
+    summary: Option<String>,
 }
 
 impl Store {
@@ -39,29 +40,33 @@ impl Store {
         names: &[&str],
         now_ms: i64,
     ) -> Result<HashMap<String, HealthFacts>, DatabaseError> {
-        suspects(&mut self.session().await?, &value::keys(names.iter())?, now_ms).await
+        suspects(&mut self.session().await?, self.extension(), &value::keys(names.iter())?, now_ms).await
     }
 
     /// Returns the facts about the sites with the [`value::keys`] `names`.
     pub(super) async fn health_facts(&self, names: &str) -> Result<HashMap<String, HealthFacts>, DatabaseError> {
-        self.read(SELECT, &[&names]).await?.by_key().map(facts_by_name)
+        facts_by_name(self.read(SELECT, &[&names]).await?.by_key()?, self.extension())
     }
 }
 
 /// Works like [`Store::suspect_sites`] with the [`value::keys`] `names`.
-pub(crate) async fn suspects(
+pub async fn suspects(
     session: &mut Session,
+    extension: &dyn Extension,
     names: &str,
     now_ms: i64,
 ) -> Result<HashMap<String, HealthFacts>, DatabaseError> {
     let values = Values::new(&[&names, &(Condition::Works as i64), &now_ms])?;
-    session.run_composed(format!("{SELECT} {SUSPECT}"), values).await?.by_key().map(facts_by_name)
+    facts_by_name(session.run_composed(format!("{SELECT} {SUSPECT}"), values).await?.by_key()?, extension)
 }
 
-fn facts_by_name(rows: HashMap<String, HealthRow>) -> HashMap<String, HealthFacts> {
-    let facts = |HealthRow { started_at_ms, result_started_at_ms, result, summary }| {
-        let checks = summary.as_ref().map(ProductSummary::checks);
-        HealthFacts { started_at_ms, result_started_at_ms, result, checks }
+fn facts_by_name(
+    rows: HashMap<String, HealthRow>,
+    extension: &dyn Extension,
+) -> Result<HashMap<String, HealthFacts>, DatabaseError> {
+    let facts = |(name, HealthRow { started_at_ms, result_started_at_ms, result, summary })| {
+        let checks = summary.map_or(Ok(None), |summary| extension.checks(&summary))?;
+        Ok((name, HealthFacts { started_at_ms, result_started_at_ms, result, checks }))
     };
-    rows.into_iter().map(|(name, row)| (name, facts(row))).collect()
+    rows.into_iter().map(facts).collect()
 }

@@ -104,7 +104,7 @@ impl RunRows {
 }
 
 /// Returns what is known of the runs of a site.
-pub(crate) async fn read(session: &mut Session, site: &str) -> Result<Option<SiteRuns>, DatabaseError> {
+pub async fn read(session: &mut Session, site: &str) -> Result<Option<SiteRuns>, DatabaseError> {
     Ok(read_many(session, &[site]).await?.into_values().next())
 }
 

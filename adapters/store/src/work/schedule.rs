@@ -9,9 +9,6 @@ use crate::query::value::{self, batch_row};
 use crate::store::Store;
 use crate::write::Write;
 
-/// The time of a shop's first round is a preference, whose name is this and the shop.
-const FIRST_ROUND_PREFIX: &str = "first_round:";
-
 const SELECT: &str = "SELECT site, due_at_ms, served_at_ms, holder, is_large, rest_until_ms, ended_run_ms FROM turns";
 
 const SELECT_SOME: &str = "
@@ -49,15 +46,6 @@ impl Store {
     /// Returns the schedules of some sites, by their ids.
     pub async fn schedules_of(&self, ids: &[&str]) -> Result<HashMap<String, SiteSchedule>, DatabaseError> {
         self.read(SELECT_SOME, &[&value::keys(ids.iter())?]).await?.by_key()
-    }
-
-    /// Returns the time from which the rounds of a shop count. For a new shop, that is `now_ms`.
-    pub async fn first_round_at_ms(&self, token: &Token, shop: &str, now_ms: i64) -> Result<i64, DatabaseError> {
-        let name = format!("{FIRST_ROUND_PREFIX}{shop}");
-        match self.preference(&name).await? {
-            Some(at_ms) => Ok(at_ms),
-            None => self.set_preference(token, &name, &now_ms).await.map(|()| now_ms),
-        }
     }
 
     /// Replaces the schedules of some sites. Without any, it writes nothing.

@@ -5,8 +5,7 @@
 //! A list is held if:
 //!
 //! - a field comes from another column, although the former one is still there;
-//! - the price has another heading or divisor, and most prices differ;
-//! - a column such as "per 100" appears or vanishes, and a price jumps;
+//! - the price has another heading, and most prices differ;
 //! - the key or the decimal separator has changed;
 //! - with `changes_only`, it lacks a known heading and has a new one, as after a rename.
 
@@ -16,7 +15,7 @@ use super::{Findings, SheetPair};
 use crate::lists::{HeadingField, KeyColumn, ListKey, ListReading, outline::is_same_name};
 
 pub(super) fn compare(pair: &SheetPair<'_>, findings: &mut Findings) {
-    let SheetPair { list, before, now, moves } = pair;
+    let SheetPair { list, before, now, moves, .. } = pair;
     compare_roles(pair, findings);
     if list.settings.changes_only {
         find_rename(pair, findings);
@@ -31,12 +30,9 @@ pub(super) fn compare(pair: &SheetPair<'_>, findings: &mut Findings) {
     {
         findings.hold(format!("the decimal separator is {decimal:?}, and no longer {former:?}"), &moves.changes);
     }
-    if now.heading(ColumnRole::Price).is_some() {
-        compare_units(pair, findings);
-    }
 }
 
-fn compare_roles(SheetPair { list, before, now, moves }: &SheetPair<'_>, findings: &mut Findings) {
+fn compare_roles(SheetPair { list, before, now, moves, .. }: &SheetPair<'_>, findings: &mut Findings) {
     for (role, heading) in &now.headings {
         let is_set =
             list.settings.columns.iter().any(|(set, named)| set.name() == role && is_same_name(named, heading));
@@ -83,24 +79,6 @@ fn find_rename(SheetPair { list, before, now, .. }: &SheetPair<'_>, findings: &m
         let reason =
             format!("the column {gained:?} is new, and {lost:?} is missing, so the items would keep its old values");
         findings.hold(reason, &[format!("New: the column {gained:?}"), format!("Missing: the column {lost:?}")]);
-    }
-}
-
-fn compare_units(SheetPair { before, now, moves, .. }: &SheetPair<'_>, findings: &mut Findings) {
-    let former = before.divisor.unwrap_or(1);
-    let divisor = now.divisor.unwrap_or(1);
-    if former != divisor && !moves.are_mostly_same() {
-        findings.hold(format!("the prices are divided by {divisor}, and no longer by {former}"), &moves.changes);
-    }
-
-    let reason = match (before.heading(ColumnRole::PriceUnit), now.heading(ColumnRole::PriceUnit)) {
-        (Some(former), None) => format!("the prices are no longer divided by the column {former:?}"),
-        (None, Some(unit)) => format!("the prices are now divided by the column {unit:?}"),
-        (Some(_), Some(_)) | (None, None) => return,
-    };
-    // Often only some prices are for 100 pieces, so most would stay.
-    if !moves.jumps.is_empty() {
-        findings.hold(reason, &moves.jumps);
     }
 }
 

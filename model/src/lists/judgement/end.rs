@@ -6,7 +6,7 @@
 use crate::{feed::FeedSettings, item::Money};
 
 use super::Findings;
-use crate::lists::{ItemComparison, outline::ListEnd, price_moves::is_jump};
+use crate::lists::{ItemComparison, amount_moves::is_jump, outline::ListEnd};
 
 /// Fewest signs that hold a list.
 const SIGNS_MIN: usize = 2;

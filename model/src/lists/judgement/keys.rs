@@ -41,7 +41,7 @@ pub(super) fn compare(
 
     if findings.grave.is_empty() && are_prices_shuffled(items) {
         let reason = "it has the same prices for other goods, as if one column was sorted alone";
-        findings.tell(reason, &items.price_moves(0).changes);
+        findings.tell(reason, &items.amount_moves(0).changes);
     }
 
     // Where rows come and go, a new row that resembles a missing one is another one, such as a pump's next alarm.

@@ -5,18 +5,13 @@ pub mod offer_table;
 mod quotes;
 
 use serde::{Deserialize, Serialize};
-use symphony_model::{
-    gtin,
-    item::Money,
-    listing::{ListedItem, sources::Staleness},
-    shop,
-    stock::Stock,
-};
+use symphony_model::{gtin, health::Staleness, item::Money, listing::ListedItem, stock::Stock};
 
 use self::{
     columns::Columns,
     quotes::{Bid, Quote},
 };
+use crate::shop;
 
 /// Most sources that are compared by site.
 pub const SOURCES_MAX: usize = 20;

@@ -1,13 +1,13 @@
 //! Tracked products. Each owns a site from the API with one address and `products_only`, and one rule.
 //!
-//! Whether a page still shows the product is decided by [`Identity`](symphony_model::run::product::Identity), which the
+//! Whether a page still shows the product is decided by [`identity`](crate::identity), which the
 //! scraper needs too. A module uses only those above it:
 //!
 //! - `site`: the settings of a product. `target`: reads a typed target.
 //! - `strangers`: other products that an earlier release has stored in its place.
 //! - `variant_label`: names a variant before it has an id.
 //! - `facts`: the inputs of a check. `check_log`: which changes each check has brought. `failing`: failed checks.
-//! - `offer`: which variant counts. `step`: one price of the product. `exclusion`: the prices that do not count.
+//! - `offer`: which variant counts. `exclusion`: the prices that do not count.
 //! - `recent`: the usual price. `verdict`: whether a price is good. `history`: the prices that the product has had.
 //! - `renumbering`: finds a chosen variant under a new SKU.
 //! - `product`: what is stored about it. `problem`: its problems in words. `replay`: derives its history from the facts.
@@ -25,18 +25,18 @@
 //!
 //! | function | file | what it does |
 //! |---|---|---|
-//! | `expected` | `model/prices/src/watchlist/product.rs` | names the product that the scraper should find; the grant of the run carries that |
-//! | `admits` | `node-linux/roles/scraper/src/run/product.rs` | drops the items of another product; the others are published like any item |
+//! | `expected` | `node-linux/prices/model/src/watchlist/product.rs` | names the product that the scraper should find; the grant of the run carries that |
+//! | `admits` | `node-linux/prices/scraper/src/check.rs` | drops the items of another product; the others are published like any item |
 //! | `next_check_at_ms` | `model/src/schedule/cadence.rs` | on the scraper: puts the next check into the shop's round, or plans an early retry |
 //! | `store_runs` | `adapters/store/src/run_messages.rs` | stores the run's result, which follows its items in the queue |
-//! | `check` | `model/prices/src/watchlist/check.rs` | in that transaction: recognises product and variant, and moves the history on |
-//! | `catch_up` | `model/prices/src/watchlist/lost_checks.rs` | first adds the stored changes of checks whose results were lost |
-//! | `advance` | `model/prices/src/watchlist/alert.rs` | raises the product's alert |
-//! | `note_possible_sale` | `model/prices/src/watchlist/same_product.rs` | if another product was found: decides whether to ask about its lower price |
-//! | `passed` | `model/prices/src/watchlist/outage.rs` | finds the outages that are over, whose unsent notices are withdrawn |
-//! | `apply` | `model/prices/src/watchlist/outage.rs` | decides whether a failure or a recovery is worth a notice, which goes straight into the outbox |
+//! | `check` | `node-linux/prices/model/src/watchlist/check.rs` | in that transaction: recognises product and variant, and moves the history on |
+//! | `catch_up` | `node-linux/prices/model/src/watchlist/lost_checks.rs` | first adds the stored changes of checks whose results were lost |
+//! | `advance` | `node-linux/prices/model/src/watchlist/alert.rs` | raises the product's alert |
+//! | `note_possible_sale` | `node-linux/prices/model/src/watchlist/same_product.rs` | if another product was found: decides whether to ask about its lower price |
+//! | `passed` | `node-linux/prices/model/src/watchlist/outage.rs` | finds the outages that are over, whose unsent notices are withdrawn |
+//! | `apply` | `node-linux/prices/model/src/watchlist/outage.rs` | decides whether a failure or a recovery is worth a notice, which goes straight into the outbox |
 //!
-//! The stored history is a summary. `model/prices/src/watchlist/replay.rs` derives it again from the changes, the chosen variant, and a
+//! The stored history is a summary. `node-linux/prices/model/src/watchlist/replay.rs` derives it again from the changes, the chosen variant, and a
 //! log of where each check has ended. Only the steps whose changes or log are missing are taken as stored.
 //!
 //! Most checks find nothing new, and take a shorter way:
@@ -46,7 +46,7 @@
 //! | `routines` | `adapters/store/src/work/routine.rs` | puts the baseline into the grant, so that the run need not wait for the queue |
 //! | `update` | `node-linux/roles/scraper/src/state/files.rs` | leaves the files of the scraper as they are |
 //! | `upload` | `node-linux/roles/manager/src/consumer/attempt.rs` | in a cluster: sends the messages of many runs in one request, for one commit |
-//! | `is_unchanged_by` | `model/prices/src/watchlist/unchanged.rs` | recognises the check without the product's history; the row is not written |
+//! | `is_unchanged_by` | `node-linux/prices/model/src/watchlist/unchanged.rs` | recognises the check without the product's history; the row is not written |
 //! | `may_wait` | `node-linux/roles/web/src/schedule/unstored.rs` | in `serve`: the result comes with the next poll, and waits for the rest of its round to share a commit |
 
 mod alert;
@@ -70,7 +70,6 @@ mod replay;
 mod same_product;
 mod selection;
 mod site;
-mod step;
 mod strangers;
 mod target;
 #[cfg(test)]
@@ -93,12 +92,11 @@ pub use self::{
     recent::PriceRange,
     selection::{ListedProduct, Show, WatchlistFilter, best_offers, sort},
     site::TrackedSite,
-    step::{PriceStep, StepKind},
     strangers::strangers,
     target::{parse_target, target_text},
     tracked::{TrackedProduct, make_per_product, set_conditions},
     unchanged::ProductHead,
     variant_label::variant_label,
-    verdict::{Rating, Verdict},
+    verdict::{PriceVerdict, Rating},
     view::{OtherOffer, ProductAlert, ProductRow, ProductView},
 };

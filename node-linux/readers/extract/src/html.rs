@@ -57,7 +57,7 @@ impl Deadline {
 /// Looks up attributes by comparing their names.
 ///
 /// [`ElementRef::attr`] interns the name first, under a global lock unless HTML defines it.
-pub(crate) trait Attributes<'a> {
+pub trait Attributes<'a> {
     /// Returns the value of an attribute.
     fn attribute(&self, name: &str) -> Option<&'a str>;
 }

@@ -1,10 +1,14 @@
-//! Reads text, money and products from the bytes of a web page. It does no I/O, and accepts any input.
+//! Reads text, numbers and money from the bytes of a web page. It does no I/O, and accepts any input.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 //!
 //! - `encoding`, `html`, `text`: from bytes to a tree, and to the text that a visitor sees.
-//! - `number`, `money`, `locale`: numbers and prices; the signs of currencies are in `locale/sign.rs`.
-//! - `product`: the product of a page, from structured data and from the visible page.
+//! - `number`, `money`, `locale`: the value in one element or text; the signs of currencies are in `locale/sign.rs`.
+//! - `words`: the words that say what the number beside them is.
+//! - `product`: the names of the automatic fields, and the check of a GTIN.
+//!
+//! The caller chooses the element. The search for the product of a whole page is in `symphony-prices-extract`, which
+//! builds on this crate.
 
 pub mod encoding;
 pub mod html;
@@ -15,4 +19,4 @@ pub mod number;
 pub mod product;
 mod style;
 pub mod text;
-mod words;
+pub mod words;

@@ -51,7 +51,8 @@ fn collect<'a>(element: ElementRef<'a>, is_absent: impl Fn(NodeRef<'a>) -> bool)
     fold(&text)
 }
 
-pub(crate) fn is_block(node: NodeRef<'_>) -> bool {
+/// Returns whether a node is an element that begins a new line.
+pub fn is_block(node: NodeRef<'_>) -> bool {
     node.value().as_element().is_some_and(|it| BLOCKS.contains(&it.name()))
 }
 
@@ -116,6 +117,6 @@ pub fn fold(text: &str) -> String {
 }
 
 /// Returns at most `bytes` of the start of a text.
-pub(crate) fn prefix(text: &str, bytes: usize) -> &str {
+pub fn prefix(text: &str, bytes: usize) -> &str {
     text.get(..text.floor_char_boundary(bytes)).unwrap_or_default()
 }

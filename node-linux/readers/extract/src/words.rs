@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// The single words of one meaning.
-pub(crate) struct Words {
+pub struct Words {
     meaning: &'static str,
     words: OnceLock<Vec<&'static str>>,
 }
@@ -21,25 +21,25 @@ impl Words {
     }
 
     /// Returns whether a word in lower case is one of these. In scripts without spaces, it may be a part of `word`.
-    pub(crate) fn has(&self, word: &str) -> bool {
+    pub fn has(&self, word: &str) -> bool {
         let unspaced = !word.chars().all(is_letter);
         let words = self.words.get_or_init(|| phrases_for(self.meaning).collect());
         words.iter().any(|&it| it == word || (unspaced && !it.starts_with(is_letter) && word.contains(it)))
     }
 
     /// Returns whether a text starts with one of these, after any gap.
-    pub(crate) fn start(&self, text: &str) -> bool {
+    pub fn start(&self, text: &str) -> bool {
         first_word(text).is_some_and(|(word, _)| self.has(&word))
     }
 }
 
 /// Returns the words of a text in lower case.
-pub(crate) fn words(text: &str) -> impl DoubleEndedIterator<Item = String> {
+pub fn words(text: &str) -> impl DoubleEndedIterator<Item = String> {
     text.split(|c: char| !c.is_alphabetic()).filter(|word| !word.is_empty()).map(str::to_lowercase)
 }
 
 /// Returns the word that a text starts with after any gap, in lower case, and the rest.
-pub(crate) fn first_word(text: &str) -> Option<(String, &str)> {
+pub fn first_word(text: &str) -> Option<(String, &str)> {
     let text = text.trim_start_matches(is_gap);
     let (word, rest) = text.split_at(text.find(|c: char| !c.is_alphabetic()).unwrap_or(text.len()));
     (!word.is_empty()).then(|| (word.to_lowercase(), rest))
@@ -52,8 +52,13 @@ pub(crate) fn is_quantity(after: &str) -> bool {
 }
 
 /// Returns whether a word is usual beside a price.
-pub(crate) fn is_label(word: &str) -> bool {
-    PRICE.has(word) || NEUTRAL.has(word) || role_of(word).is_some()
+pub fn is_label(word: &str) -> bool {
+    PRICE.has(word) || NEUTRAL.has(word) || has_role(word)
+}
+
+/// Returns whether a word says what an amount stands for, as "was", "now" and "save" do.
+pub fn has_role(word: &str) -> bool {
+    role_of(word).is_some()
 }
 
 /// Returns the role that a word gives to an amount.
@@ -71,22 +76,22 @@ static ROLES: [(Words, Role); 6] = [
 ];
 
 /// Words for "price".
-pub(crate) static PRICE: Words = Words::new("word: price");
+pub static PRICE: Words = Words::new("word: price");
 
 /// Words beside prices that do not change their role.
 static NEUTRAL: Words = Words::new("word: neutral");
 
 /// Words that cancel a fee: "free shipping".
-pub(crate) static FREE: Words = Words::new("word: free");
+pub static FREE: Words = Words::new("word: free");
 
 /// Words between a count and its price: "3 for".
-pub(crate) static FOR: Words = Words::new("word: for");
+pub static FOR: Words = Words::new("word: for");
 
 /// Words between a price and its unit.
-pub(crate) static PER: Words = Words::new("word: per");
+pub static PER: Words = Words::new("word: per");
 
 /// Units that are the item itself.
-pub(crate) static EACH: Words = Words::new("word: each");
+pub static EACH: Words = Words::new("word: each");
 
 /// Words between the ends of a range.
 pub(crate) static TO: Words = Words::new("word: to");
@@ -97,7 +102,7 @@ pub(crate) static NO_PRICE: Words = Words::new("word: no price");
 static UNITS: Words = Words::new("word: unit");
 
 /// Measures and times that make a unit price: "/ kg".
-pub(crate) static MEASURE: Words = Words::new("measure");
+pub static MEASURE: Words = Words::new("measure");
 
 /// The first word of a condition after an amount: "for members".
-pub(crate) static CONDITION_START: Words = Words::new("condition start");
+pub static CONDITION_START: Words = Words::new("condition start");

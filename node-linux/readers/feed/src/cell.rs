@@ -23,34 +23,35 @@ pub(crate) const EXACT_MAX: f64 = 1e15;
 pub(crate) const NO_RESULT: &str = "#FORMULA";
 
 /// The problem of a formula without a result.
-pub(crate) const NOT_COMPUTED: &str = "its formula has no result: open the file in a spreadsheet, and save it again";
+pub const NOT_COMPUTED: &str = "its formula has no result: open the file in a spreadsheet, and save it again";
 
 /// A cell, without spaces around its text.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Cell {
-    pub(crate) text: String,
+pub struct Cell {
+    /// The text, in one line.
+    pub text: String,
     /// Whether a workbook holds it as a number. Its text then has a decimal point, and no other separator.
-    pub(crate) is_number: bool,
+    pub is_number: bool,
     /// The currency that its format shows.
     pub(crate) sign: Option<Sign>,
     /// The text that its format shows beside the number, if that is more than a currency: `€/100 m`.
-    pub(crate) label: Option<Arc<str>>,
+    pub label: Option<Arc<str>>,
     /// The decimal places that its format shows. The text has all of them: see [`Self::rounded`].
     pub(crate) places: Option<u8>,
     /// Whether its format shows it with a percent sign.
-    pub(crate) is_percent: bool,
+    pub is_percent: bool,
     /// What its format shows, if the text lacks a part of that: `15%` for `0.15`, or `2 kg` for `2`. Ids come from the text.
     pub(crate) formatted: Option<Box<str>>,
-    /// Whether it is a formula whose result the file lacks. Its text is then [`NO_RESULT`].
-    pub(crate) lacks_result: bool,
+    /// Whether it is a formula whose result the file lacks. Its text is then `NO_RESULT`.
+    pub lacks_result: bool,
     /// Whether all of its text is struck out. If only a part is, the text lacks that part.
-    pub(crate) is_struck: bool,
+    pub is_struck: bool,
     /// Whether it is merged with the cell above, and so a copy of that.
-    pub(crate) is_merged: bool,
+    pub is_merged: bool,
     /// How many columns to its right are merged with it. Their cells are empty.
     pub(crate) columns_merged: u8,
     /// Whether its column is hidden.
-    pub(crate) is_hidden: bool,
+    pub is_hidden: bool,
     /// Whether its text is only the start of a long one.
     pub(crate) is_cut: bool,
     /// Its value in JSON, unless that is the text. A column without a role keeps it.
@@ -59,21 +60,21 @@ pub(crate) struct Cell {
 
 /// A row that is not empty.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Row {
+pub struct Row {
     /// Its number in a spreadsheet, from 1.
-    pub(crate) number: u32,
+    pub number: u32,
     /// The cells up to the last that is not empty.
-    pub(crate) cells: Vec<Cell>,
+    pub cells: Vec<Cell>,
     /// The number of cells in a text file, empty ones included; 0 in other formats.
-    pub(crate) width: usize,
+    pub width: usize,
     /// Whether a workbook hides it, by hand or by a filter.
     pub(crate) is_hidden: bool,
     /// Whether it is an object of JSON, and so neither a title, a heading nor a note.
-    pub(crate) is_record: bool,
+    pub is_record: bool,
     /// Whether a line end follows it, in CSV and similar texts.
     pub(crate) has_line_end: Option<bool>,
     /// Why its cells cannot be trusted, with the remedy.
-    pub(crate) fault: Option<&'static str>,
+    pub fault: Option<&'static str>,
     /// The size of the texts that were set, in bytes.
     pub(crate) size: usize,
 }
@@ -107,7 +108,7 @@ pub(crate) fn finish(step: Step) -> Result<(), Refusal> {
 
 impl Cell {
     /// Returns a cell with this text, in one line.
-    pub(crate) fn from_text(text: &str) -> Self {
+    pub fn from_text(text: &str) -> Self {
         // Most cells need only be copied.
         if is_tidy(text) {
             return Self { text: text.to_owned(), ..Self::default() };
@@ -136,7 +137,7 @@ impl Cell {
     }
 
     /// Returns the text that a field gets.
-    pub(crate) fn shown(&self) -> &str {
+    pub fn shown(&self) -> &str {
         self.formatted.as_deref().unwrap_or(&self.text)
     }
 
@@ -163,8 +164,8 @@ impl Cell {
 
     /// Returns the text, rounded to the places that the format shows, but to no fewer than `places_min`.
     ///
-    /// A number that this would change by more than [`ROUNDING_MAX`] keeps all of its places.
-    pub(crate) fn rounded(&self, places_min: usize) -> Cow<'_, str> {
+    /// A number that this would change by more than `ROUNDING_MAX` keeps all of its places.
+    pub fn rounded(&self, places_min: usize) -> Cow<'_, str> {
         let is_close = |rounded: &String| match (rounded.parse::<f64>(), self.text.parse::<f64>()) {
             (Ok(rounded), Ok(exact)) => (rounded - exact).abs() <= exact * ROUNDING_MAX,
             _ => false,
@@ -211,12 +212,12 @@ fn narrow(char: char) -> char {
 
 impl Row {
     /// Returns the cell of a column, unless it is empty.
-    pub(crate) fn cell(&self, column: usize) -> Option<&Cell> {
+    pub fn cell(&self, column: usize) -> Option<&Cell> {
         self.cells.get(column).filter(|cell| !cell.text.is_empty())
     }
 
     /// Returns the cells that are not empty, with their columns.
-    pub(crate) fn filled(&self) -> impl Iterator<Item = (usize, &Cell)> {
+    pub fn filled(&self) -> impl Iterator<Item = (usize, &Cell)> {
         self.cells.iter().enumerate().filter(|(_, cell)| !cell.text.is_empty())
     }
 
@@ -279,10 +280,11 @@ impl Row {
 
 /// A problem with the cell of a column.
 #[derive(PartialEq, Eq)]
-pub(crate) struct CellProblem {
-    pub(crate) column: usize,
+pub struct CellProblem {
+    /// The column, from 0.
+    pub column: usize,
     /// The problem and its remedy, for the user.
-    pub(crate) text: String,
+    pub text: String,
 }
 
 #[cfg(test)]

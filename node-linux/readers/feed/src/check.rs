@@ -23,8 +23,8 @@ use crate::{
     rows::{
         diff::{ChangedLine, Diff, StoredItems},
         duplicates::Keys,
-        parse::Outcome,
     },
+    table_reader::{TableReader, offer},
 };
 
 /// Largest unpacked list, in bytes.
@@ -57,31 +57,40 @@ pub struct CheckedList {
 }
 
 /// Reads the first list of a feed. Returns it unless the report has a refusal. This takes seconds for a large file.
-pub fn check(content: Bytes, settings: &FeedSettings, scope: Scope) -> (ListReport, Option<CheckedList>) {
-    check_next(content, settings, scope, &FeedMemory::New)
+pub fn check(
+    application: &dyn TableReader,
+    content: Bytes,
+    settings: &FeedSettings,
+    scope: Scope,
+) -> (ListReport, Option<CheckedList>) {
+    check_next(application, content, settings, scope, &FeedMemory::New)
 }
 
 /// Reads a list like [`check`], with the key that its feed already uses.
 pub fn check_next(
+    application: &dyn TableReader,
     content: Bytes,
     settings: &FeedSettings,
     scope: Scope,
     memory: &FeedMemory,
 ) -> (ListReport, Option<CheckedList>) {
     let now_ms = OffsetDateTime::now_utc().unix_timestamp() * 1000;
-    report_on(|report| read(content, Context { settings, memory, now_ms }, scope, || None, report))
+    report_on(|report| read(application, content, Context { settings, memory, now_ms }, scope, || None, report))
 }
 
 /// Reads a whole list like [`check_next`]. Its [items](CheckedList::items) are only those that may differ from the `stored`
 /// ones, which are asked for as late as possible. The dates in the list are compared with `now_ms`.
 pub fn check_changes(
+    application: &dyn TableReader,
     content: Bytes,
     settings: &FeedSettings,
     memory: &FeedMemory,
     now_ms: i64,
     stored: impl FnOnce() -> StoredItems,
 ) -> (ListReport, Option<CheckedList>) {
-    report_on(|report| read(content, Context { settings, memory, now_ms }, Scope::Whole, || Some(stored()), report))
+    report_on(|report| {
+        read(application, content, Context { settings, memory, now_ms }, Scope::Whole, || Some(stored()), report)
+    })
 }
 
 fn report_on(read: impl FnOnce(&mut ListReport) -> Result<CheckedList, Refusal>) -> (ListReport, Option<CheckedList>) {
@@ -92,12 +101,16 @@ fn report_on(read: impl FnOnce(&mut ListReport) -> Result<CheckedList, Refusal>)
 }
 
 fn read(
+    application: &dyn TableReader,
     content: Bytes,
     context: Context<'_>,
     scope: Scope,
     stored: impl FnOnce() -> Option<StoredItems>,
     report: &mut ListReport,
 ) -> Result<CheckedList, Refusal> {
+    let (application, settings) = offer(application, context.settings);
+    let context = Context { settings: &settings, ..context };
+
     let size_max = if scope == Scope::Whole { UNPACKED_SIZE_MAX } else { GLANCE_SIZE };
     let row_limit = if scope == Scope::Whole { usize::MAX } else { GLANCE_ROWS };
     let mut table = Table::open(content, context.settings, context.memory, size_max)?;
@@ -114,7 +127,7 @@ fn read(
     if let Some(note) = table.note() {
         remarks.note(note);
     }
-    let sheets = sheet::find(&mut table, context, row_limit, report, &mut remarks)?;
+    let sheets = sheet::find(application, &mut table, context, row_limit, report, &mut remarks)?;
 
     let mut export_times = Vec::new();
     add_new(&mut export_times, sheets.iter().flat_map(|sheet| &sheet.layout.export_times).cloned());
@@ -204,8 +217,8 @@ impl CheckedList {
         if let Some(changed) = diff.changed.as_ref().filter(|_| skips_stored) {
             for ChangedLine { id, place, row } in changed.iter().filter(|line| line.place.position.row > after) {
                 if keys.duplicate(id, place.position).is_none()
-                    && let Some(Sheet { layout, .. }) = sheets.get(place.sheet)
-                    && let Ok((article, _)) = layout.article(*id, row)
+                    && let Some(Sheet { layout, reader, .. }) = sheets.get(place.sheet)
+                    && let Ok(article) = layout.article(&**reader, *id, row)
                     && visit(place.complete_row, article.into_item(&layout.feed)).is_break()
                 {
                     break;
@@ -215,11 +228,11 @@ impl CheckedList {
         }
 
         let mut flow = ControlFlow::Continue(());
-        for sheet @ Sheet { view, layout, .. } in &*sheets {
+        for sheet @ Sheet { view, layout, reader, .. } in &*sheets {
             lines::visit(table, view, &layout.headings, |line| {
-                let place = sheet.place(line);
+                let place = sheet.span.place(line);
                 if place.position.row > after
-                    && let Outcome::Item(article, _) = layout.read(line)
+                    && let Ok(article) = layout.read(&**reader, line)
                     && keys.duplicate(&article.id, place.position).is_none()
                     && !(skips_stored && diff.is_stored(&article.id, article.fingerprint(&[]).finish(article.title)))
                 {

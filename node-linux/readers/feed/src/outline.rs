@@ -1,22 +1,20 @@
 //! Describes the shape of a list, by which [`symphony_model::lists::judge`] compares it with the last one.
 
 pub(crate) mod end;
-pub(crate) mod price_columns;
 pub(crate) mod sheets;
-pub(crate) mod terms;
 
 use symphony_model::text::fold;
 
 use crate::{cell::Row, refusal::excerpt, values::date, vocabulary::is_unit};
 
 /// Most rows that are shown of a column or a sheet.
-const EXAMPLES_MAX: usize = 3;
+pub const EXAMPLES_MAX: usize = 3;
 
 /// Most cells that are shown of a row.
 const QUOTED_CELLS_MAX: usize = 6;
 
 /// Returns the words of a name, without its dates. A number stays only as a quantity, as in "from 100 pcs" or "100+".
-fn stem(name: &str) -> String {
+pub fn stem(name: &str) -> String {
     let name = fold(name).replace('+', " pcs ");
     let tokens: Vec<_> = date::words_and_numbers(&name).collect();
     let is_kept = |(at, token): &(usize, &&str)| match token.parse::<u64>() {

@@ -8,10 +8,11 @@ use thiserror::Error;
 /// A sentence with the reason and the remedy.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("{0}")]
-pub struct Refusal(pub(crate) String);
+pub struct Refusal(pub String);
 
 impl Refusal {
-    pub(crate) fn empty() -> Self {
+    /// Refuses a list without rows.
+    pub fn empty() -> Self {
         Self("the list is empty: upload it again with its rows".to_owned())
     }
 
@@ -34,12 +35,12 @@ impl From<io::Error> for Refusal {
 }
 
 /// Returns names in quotes, with commas between them.
-pub(crate) fn quoted<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String {
+pub fn quoted<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String {
     let names = names.into_iter().take(20).map(|name| format!("{:?}", excerpt(name.as_ref())));
     names.collect::<Vec<_>>().join(", ")
 }
 
 /// Returns as much of a text from the file as a message shows.
-pub(crate) fn excerpt(text: &str) -> String {
+pub fn excerpt(text: &str) -> String {
     shorten(text, 60)
 }

@@ -1,15 +1,17 @@
 //! Turns rows into items, once the meaning of the columns is known.
 //!
-//! - `parse`, `article`, `long_texts`, `totals`: read one row.
+//! - `parse`: reads one line into an [`article`], or gives it another [`outcome`]. [`checks`], [`stock`] and `long_texts` help.
 //! - `duplicates`: finds rows with the same key.
 //! - `diff`: finds rows that differ from the stored items. `sampler` keeps some of them for a comparison.
 //! - `keyless`: collects the clues in rows that have lost their keys.
 
-pub(crate) mod article;
+pub mod article;
+pub mod checks;
 pub(crate) mod diff;
 pub(crate) mod duplicates;
 pub(crate) mod keyless;
 mod long_texts;
-pub(crate) mod parse;
+pub mod outcome;
+mod parse;
 mod sampler;
-pub(crate) mod totals;
+pub mod stock;

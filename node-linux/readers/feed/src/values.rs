@@ -1,9 +1,9 @@
-//! Parses the text of a single cell as an amount, a price, an identifier or a stock.
+//! Parses the text of a single cell as a number, an amount of money, a date, an identifier or a stock.
 
-mod amount;
-pub(crate) mod currency;
-pub(crate) mod date;
-pub(crate) mod identifier;
+pub mod amount;
+pub mod currency;
+pub mod date;
+pub mod identifier;
+pub mod money;
 pub(crate) mod number;
-pub(crate) mod price;
 pub(crate) mod stock;

@@ -1,9 +1,10 @@
-//! The words of price lists in English, German, French, Spanish, Dutch, Italian, Portuguese, Polish, Russian and
-//! Ukrainian, as [`compact`] returns them. Those for the headings of prices are in `price_heading`.
+//! The words of tables in English, German, French, Spanish, Dutch, Italian, Portuguese, Polish, Russian and
+//! Ukrainian, as [`compact`] returns them. Those for the headings of amounts are in [`money_heading`].
 
-pub(crate) mod hint;
-pub(crate) mod minor_units;
-pub(crate) mod price_heading;
+pub mod hint;
+pub mod minor_units;
+pub mod money_heading;
+pub mod words;
 
 use std::{collections::HashSet, sync::OnceLock};
 
@@ -116,7 +117,7 @@ pub(crate) const VARIANT: &str = "\
     длина вариант розмір колір довжина варіант";
 
 /// Headings that only the export of a shop has. Its price is the plain one, whatever the shop has paid.
-pub(crate) const SHOP: &str = "handle urlhandle isfeatured attributesetcode taxrulesid taxruleid pricetaxexcl parentid \
+pub const SHOP: &str = "handle urlhandle isfeatured attributesetcode taxrulesid taxruleid pricetaxexcl parentid \
                                mainnumber imagelink awdeeplink";
 
 /// Headings over the pieces in stock, or over the pieces that somebody orders.
@@ -139,14 +140,6 @@ pub(crate) const ORDER_VALUE: &str = "amount linetotal totalprice ordertotal ord
 /// Headings over digits that are no number, beside those of article numbers and EANs.
 pub(crate) const CODES: &str = "zip zipcode postcode postalcode plz postleitzahl codepostal phone telephone telefon tel fax \
                                 ip ipaddress ipadresse version firmware serial serialnumber serialno seriennummer";
-
-/// Headings over the unit in which an article is sold.
-pub(crate) const SALES_UNIT: &str = "unit uom unitofmeasure salesunit einheit me mengeneinheit unite unidad eenheid unita \
-                                     unidade jm едизм одвим";
-
-/// Headings over a discount.
-pub(crate) const DISCOUNT: &str = "discount discountpercent discountamount rabatt rabattsatz nachlass remise descuento \
-                                   dto korting sconto desconto rabat скидка знижка";
 
 /// Words in the names of sheets that are not about goods.
 pub(crate) static FREIGHT: Phrases = Phrases::new(
@@ -202,21 +195,26 @@ impl WordSet {
 }
 
 /// Returns a text in the form of these lists.
-pub(crate) fn compact(text: &str) -> String {
+pub fn compact(text: &str) -> String {
     let mut folded = fold(text);
     folded.retain(|char| char.is_alphanumeric() && char != 'º');
     folded
 }
 
 /// Returns whether a list has a compact text.
-pub(crate) fn is_in(list: &str, text: &str) -> bool {
+pub fn is_in(list: &str, text: &str) -> bool {
     list.as_bytes().split(|byte| *byte == b' ').any(|word| word == text.as_bytes())
 }
 
-/// Returns whether a text is one of [`TOTALS`].
-pub(crate) fn is_total(text: &str) -> bool {
+/// Returns whether a text is a label of a sum.
+pub fn is_total(text: &str) -> bool {
     static WORDS: WordSet = WordSet::new(&[TOTALS]);
     text.len() < 20 && !text.bytes().any(|byte| byte.is_ascii_digit()) && WORDS.contains(&compact(text))
+}
+
+/// Returns whether the first word of a text is a label of a sum.
+pub fn starts_as_total(text: &str) -> bool {
+    text.split([' ', ':']).next().is_some_and(is_total)
 }
 
 /// Returns whether a text is one of [`NO_PRICE`], or has no letters and digits.
@@ -243,21 +241,7 @@ mod tests {
     #[test]
     fn every_word_is_in_the_form_that_is_looked_up() {
         let headings = HEADINGS.iter().flat_map(|(_, groups)| groups.iter().copied());
-        let others = [
-            ARTICLE,
-            SALES_UNIT,
-            VARIANT,
-            SHOP,
-            QUANTITY,
-            ORDER,
-            ORDER_VALUE,
-            CODES,
-            DISCOUNT,
-            PIECES,
-            MEASURES,
-            TOTALS,
-            NO_PRICE,
-        ];
+        let others = [ARTICLE, VARIANT, SHOP, QUANTITY, ORDER, ORDER_VALUE, CODES, PIECES, MEASURES, TOTALS, NO_PRICE];
         for word in headings.chain(others).flat_map(|list| list.split(' ')).filter(|word| *word != "|") {
             assert_eq!(compact(word), word);
         }

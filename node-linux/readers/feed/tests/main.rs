@@ -1,22 +1,16 @@
-//! Tests of the reading of price lists. Those with many or long lists are in `large.rs`.
+//! Tests of the reading of plain tables, and of the cells of each format.
 
 #![allow(clippy::indexing_slicing, clippy::panic, clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod acme;
-mod columns;
 mod differential;
-mod encodings;
-mod formats;
-mod json;
 mod known_values;
-mod lists;
-mod meaning;
 mod number_columns;
-mod number_formats;
 mod plain_tables;
 mod reading;
 mod samples;
-mod sheets;
-mod side_columns;
+mod table_reader;
 mod without_price;
 mod xls;
+
+/// The application with which the tests read their lists.
+const APPLICATION: &dyn symphony_feed::TableReader = &symphony_feed::PlainTables;

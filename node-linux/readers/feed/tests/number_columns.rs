@@ -42,12 +42,6 @@ fn a_column_decides_its_separator_and_its_cells_keep_their_texts() {
 }
 
 #[test]
-fn the_prices_decide_only_for_a_column_that_leaves_it_open() {
-    let list = read("sku;name;price;weight;length|A1;Cup;4,50;0.750;1.200|A2;Bowl;7,50;12.500;2.400");
-    assert_eq!([exported(&list, "weight"), exported(&list, "length")], ["0.750 12.500", "1200 2400"]);
-}
-
-#[test]
 fn an_ambiguous_column_is_named_with_the_setting() {
     for (heading, cells, decimal) in [
         ("Level", &["1.250", "3"][..], None),

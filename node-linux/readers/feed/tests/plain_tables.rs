@@ -89,7 +89,7 @@ impl Stored {
     fn read(file: Vec<u8>, key: &str, memory: &FeedMemory) -> Self {
         let settings =
             serde_json::from_value(json!({"name": "plant", "columns": {"price": ""}, "key": [key]})).unwrap();
-        let (report, list) = check_next(file.into(), &settings, Scope::Whole, memory);
+        let (report, list) = check_next(crate::APPLICATION, file.into(), &settings, Scope::Whole, memory);
         let items = list.map(|list| all_items(list, &report)).unwrap_or_default();
         Self { report, items }
     }

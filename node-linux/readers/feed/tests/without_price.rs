@@ -2,24 +2,13 @@
 
 use serde_json::json;
 
-use crate::reading::{Read, read, read_next, read_with};
+use crate::reading::{Read, read_next, read_with};
 
 const SENSORS: &str = "id,name,temperature|S1,Cellar,-2.50|S2,Attic,0.00|S3,Hall,19.75";
 const STOCK: &str = "SKU;Name;Stock|A1;Cup;4|A2;Bowl;0";
 
 fn without_price(list: &str) -> Read {
     read_with(list, json!({"columns": {"price": ""}}))
-}
-
-#[test]
-fn a_refusal_or_a_guess_offers_the_setting() {
-    let guessed = "id,name,xq|S1,Cellar,2.50|S2,Attic,7.10|S3,Hall,19.75";
-    let two = "id,name,xq,yq|S1,Cellar,2.50,1.25|S2,Attic,7.10,4.30|S3,Hall,19.75,8.15";
-    for list in [SENSORS, STOCK, guessed, two] {
-        let report = read(list).report;
-        assert!(report.refusal.iter().chain(&report.notes).any(|it| it.contains(r#"columns.price = """#)), "{list}");
-    }
-    assert_eq!(read(SENSORS).items, []);
 }
 
 #[test]

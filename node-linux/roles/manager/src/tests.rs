@@ -25,7 +25,7 @@ use symphony_routes::ManagerError;
 use symphony_store::Store;
 use symphony_test_support::{eventually, in_time};
 use symphony_web::{
-    WebState,
+    NoApplication, Parts, WebState,
     leadership::{self, PromotionConfig},
 };
 use tempfile::TempDir;
@@ -110,7 +110,7 @@ impl RunningManager {
             config,
             fetches_files,
             fetchers: None,
-            leader_api: symphony_web::leader_api,
+            leader_api: || symphony_web::leader_api(&NoApplication),
             broker: with.broker.unwrap_or_else(|| Arc::new(broker.clone())),
             database: database.clone(),
             mailer: with.mail.then(|| Mailer::new(&mail, &Tls::new(None).unwrap(), None).unwrap()),
@@ -214,7 +214,8 @@ async fn web_node(folder: &TempDir, term: u64, managers: Vec<String>, stop: &Can
     config.api.private = false;
     config.mail.reports = true;
     config.mail.files = symphony_config::FileMails::Each;
-    let state = WebState::new(config, &url, database, leadership, testing::bearer(), Health::new(), openapi);
+    let parts = Parts { application: Arc::new(NoApplication), manager_openapi: openapi };
+    let state = WebState::new(config, &url, database, leadership, testing::bearer(), Health::new(), parts);
     let stop = stop.clone();
     tokio::spawn(async move {
         let _election = election;

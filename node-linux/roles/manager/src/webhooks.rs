@@ -160,7 +160,8 @@ mod tests {
             json!({"id": "a", "site": "s", "url": "u", "title": "<!here> Lamp", "fields": {}, "scraped_at_ms": 1});
         let batch = [Incoming::new("m", serde_json::from_value(item).unwrap())];
         database.store_items(&token, &batch, &rules.into_iter().collect()).await.unwrap();
-        let word = |channel: &_, bundle| Notices::new("").alerts(channel, bundle);
+        let word =
+            |channel: &_, bundle| Notices::new("", Arc::new(symphony_notify::PlainPhrasing)).alerts(channel, bundle);
         database.bundle_alerts(&token, &database.due_recipients().await.unwrap(), word).await.unwrap();
 
         let webhooks = Webhooks::new(database.clone(), KnownLeader::new(), Tls::new(None).unwrap());

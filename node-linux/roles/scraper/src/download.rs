@@ -36,6 +36,7 @@ use self::{
 use crate::{
     fetch::client::{FetchOutcome, Fetcher, LIST_SIZE_MAX, Resource},
     page::{FetchedPage, Validators},
+    page_reader::SelectorsOnly,
     plan::SitePlan,
     urls::{LENGTH_MAX, is_same_site, normalize},
 };
@@ -83,7 +84,7 @@ pub async fn download(link: &ListLink, known: &LinkValidators, tls: &Tls) -> Res
     let site = site(link);
     let invalid_url = || "`url` is not the address of a web server".to_owned();
     // The error would quote the URL.
-    let plan = SitePlan::compile(&site).map_err(|_| invalid_url())?;
+    let plan = SitePlan::compile(&site, &SelectorsOnly).map_err(|_| invalid_url())?;
     let fetcher = Fetcher::new(&site, &plan, tls, Arc::default()).map_err(|error| error.to_string())?;
     let start = plan.start.first().cloned().ok_or_else(invalid_url)?;
     let mut pages = Pages {

@@ -1,11 +1,9 @@
 //! Extracts items and links from the body of a page.
 
-mod automatic;
 pub(crate) mod content;
-pub(crate) mod currency_links;
 mod document;
-mod draft;
-mod fields;
+pub(crate) mod draft;
+pub(crate) mod fields;
 mod items;
 mod keys;
 mod links;
@@ -13,6 +11,7 @@ pub(crate) mod obstacle;
 mod paging;
 mod released_encoding;
 mod released_keys;
+mod search;
 #[cfg(test)]
 mod tests;
 
@@ -24,7 +23,7 @@ use url::Url;
 
 use self::document::Document;
 pub use self::fields::as_text;
-pub(crate) use self::links::{looks_like_a_product, product_path};
+pub(crate) use self::search::{item_path, looks_like_an_item};
 use crate::{
     extract::content::PageContent,
     page::FetchedPage,
@@ -41,7 +40,7 @@ pub(crate) struct Request<'a> {
     pub(crate) url: &'a Url,
     /// The URL that identifies the page.
     pub(crate) page_url: &'a Url,
-    /// Whether the search for products also wants the links of a product page.
+    /// Whether the search for items also wants the links of an item page.
     pub(crate) explore: bool,
     /// Time of the items, in milliseconds since the Unix epoch.
     pub(crate) scraped_at_ms: i64,

@@ -17,36 +17,41 @@ use symphony_model::{
 use url::Url;
 
 use self::json_path::Outline;
-use crate::{ScrapeError, hash::Hash128, urls::normalize};
+use crate::{ScrapeError, hash::Hash128, page_reader::PageReader, urls::normalize};
 
 /// How to find pages, items and fields of a site.
-pub(crate) struct SitePlan {
+pub struct SitePlan {
+    pub(crate) reader: &'static dyn PageReader,
     /// The permanent id, from which the ids of items are derived.
     pub(crate) id: String,
     pub(crate) name: String,
     /// The site's name as a file name.
     pub(crate) slug: String,
-    pub(crate) start: Vec<Url>,
+    /// The start pages.
+    pub start: Vec<Url>,
     pub(crate) follow: Option<UrlPattern>,
     pub(crate) next: Option<Query>,
-    pub(crate) item: Option<Query>,
+    /// Selects the items of a page. Without it, the page is one item.
+    pub item: Option<Query>,
     pub(crate) items_on: Option<UrlPattern>,
     pub(crate) script: Option<Query>,
     pub(crate) key: Option<String>,
     pub(crate) title: Option<String>,
     pub(crate) fields: Vec<FieldPlan>,
-    pub(crate) mode: Mode,
-    /// Whether each start page is that of a product.
-    pub(crate) products_only: bool,
-    pub(crate) price_hint: Option<Query>,
+    /// Where the fields come from.
+    pub mode: Mode,
+    /// Whether each start page is that of an item, so that the crawl searches for no others.
+    pub products_only: bool,
+    /// The setting of that name, which guides the automatic reading. Each page is one item then.
+    pub price_hint: Option<Query>,
     /// Receives the lines that explain the reading of each page, if a preview wants them.
     pub(crate) explanations: Option<Sender<Vec<String>>>,
     /// Whether the amounts of a page are listed for a user to choose from.
-    pub(crate) lists_amounts: bool,
+    pub lists_amounts: bool,
     /// Whether the scripts of its pages run.
     pub(crate) has_browser: bool,
     /// Whether a URL that names a variant stands for that one alone.
-    pub(crate) only_named_variants: bool,
+    pub only_named_variants: bool,
     pub(crate) locale: locale::Settings,
     /// A hash that changes when the same page would be read differently.
     pub(crate) fingerprint: Hash128,
@@ -54,17 +59,20 @@ pub(crate) struct SitePlan {
 
 /// Where the fields of an item come from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Mode {
+pub enum Mode {
+    /// Only from the selectors.
     Selectors,
     /// Selectors, and the automatic fields that they leave out.
     Both,
+    /// Only from the automatic reading, which is that of the [`PageReader`].
     Automatic,
 }
 
 /// How to find a field of an item.
-pub(crate) struct FieldPlan {
+pub struct FieldPlan {
     pub(crate) name: String,
-    pub(crate) selector: Option<Query>,
+    /// None if the field is the whole item.
+    pub selector: Option<Query>,
     pub(crate) attribute: Option<String>,
     pub(crate) regex: Option<Regex>,
     pub(crate) kind: FieldKind,
@@ -74,7 +82,7 @@ pub(crate) struct FieldPlan {
 }
 
 /// A selector with its text.
-pub(crate) struct Query {
+pub struct Query {
     pub(crate) text: String,
     pub(crate) matcher: Matcher,
     /// The steps of a JSONPath that may match too many values, so that its matches are counted before it is evaluated.
@@ -86,8 +94,8 @@ pub(crate) struct UrlPattern(Regex);
 
 impl SitePlan {
     /// Checks and compiles a site's configuration.
-    pub(crate) fn compile(site: &Site) -> Result<Self, ScrapeError> {
-        Self::try_compile(site).map_err(|reason| ScrapeError::Configuration { site: site.name.clone(), reason })
+    pub fn compile(site: &Site, reader: &'static dyn PageReader) -> Result<Self, ScrapeError> {
+        Self::try_compile(site, reader).map_err(|reason| ScrapeError::Configuration { site: site.name.clone(), reason })
     }
 
     /// Returns the parameters of all start pages, each as `name=value`.
@@ -96,17 +104,17 @@ impl SitePlan {
     }
 
     /// Returns whether items get the automatic fields.
-    pub(crate) fn is_automatic(&self) -> bool {
+    pub fn is_automatic(&self) -> bool {
         self.mode != Mode::Selectors
     }
 
-    /// Returns whether the crawl looks for products by itself, because no setting says which links to follow.
+    /// Returns whether the crawl looks for items by itself, because no setting says which links to follow.
     pub(crate) fn explores(&self) -> bool {
         self.finds_variants() && !self.products_only
     }
 
-    /// Returns whether the crawl follows the links to the variants of a product.
-    pub(crate) fn finds_variants(&self) -> bool {
+    /// Returns whether the crawl follows the links to the variants of an item.
+    pub fn finds_variants(&self) -> bool {
         self.mode == Mode::Automatic && self.follow.is_none() && self.next.is_none() && self.price_hint.is_none()
     }
 
@@ -122,21 +130,16 @@ impl SitePlan {
     }
 
     /// Returns the field that a selector reads.
-    pub(crate) fn field(&self, name: &str) -> Option<&FieldPlan> {
+    pub fn field(&self, name: &str) -> Option<&FieldPlan> {
         self.fields.iter().find(|field| field.name == name)
     }
 
-    /// Returns what the settings add to the automatic reading.
-    pub(crate) fn product_options(&self) -> product::Options<'_> {
-        let price = self.field("price").filter(|_| self.products_only && self.item.is_none());
-        product::Options {
-            price_hint: self.price_hint.as_ref().and_then(Query::css),
-            price_selector: price.and_then(|field| field.selector.as_ref()?.css()),
-            explains: self.explanations.is_some(),
-        }
+    /// Returns whether a preview wants the reasons for the automatic reading.
+    pub fn explains(&self) -> bool {
+        self.explanations.is_some()
     }
 
-    fn try_compile(site: &Site) -> Result<Self, String> {
+    fn try_compile(site: &Site, reader: &'static dyn PageReader) -> Result<Self, String> {
         if site.start.is_empty() {
             return Err("start: no URL to start from".to_owned());
         }
@@ -154,6 +157,7 @@ impl SitePlan {
         let currency = site.currency.as_deref().map(str::parse::<locale::Currency>).transpose();
         let decimal = site.decimal.as_deref().map(config::decimal_separator).transpose();
         let plan = Self {
+            reader,
             id: site.id.as_ref().unwrap_or(&site.name).clone(),
             name: site.name.clone(),
             slug: file_name(&site.name).ok_or("name: needs a letter or a digit, and at most 64 characters")?,
@@ -215,7 +219,8 @@ impl FieldPlan {
 }
 
 impl Query {
-    fn css(&self) -> Option<&Selector> {
+    /// Returns none for a JSONPath.
+    pub fn css(&self) -> Option<&Selector> {
         match &self.matcher {
             Matcher::Css(selector) => Some(selector),
             Matcher::Json(_) => None,
@@ -268,9 +273,10 @@ fn fingerprint(site: &Site) -> Hash128 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::page_reader::SelectorsOnly;
 
     fn compile(toml: &str) -> Result<SitePlan, String> {
-        SitePlan::compile(&toml::from_str::<Site>(toml).unwrap()).map_err(|error| error.to_string())
+        SitePlan::compile(&toml::from_str::<Site>(toml).unwrap(), &SelectorsOnly).map_err(|error| error.to_string())
     }
 
     #[test]

@@ -11,11 +11,9 @@ use std::{
 
 use symphony_adapters::{tls::Tls, unix_time::now_ms};
 use symphony_config::Site;
-use symphony_extract::product::VARIANTS_MAX;
 use symphony_model::{
     item::Item,
     preview::{PreviewProgress, ShownAmount, SitePreview},
-    run::product::ProblemCause,
 };
 use symphony_service::preview_events::ProgressSender;
 use tokio::{
@@ -35,7 +33,7 @@ use crate::{
     fetch::{
         browser::Browser,
         client::Fetcher,
-        crawl::{Crawl, CrawlLimits},
+        crawl::{Crawl, CrawlLimits, NoItem},
         freshness::Freshness,
         picture,
         visit::{Visit, VisitContext, VisitOutcome},
@@ -43,6 +41,7 @@ use crate::{
     hash::{PageId, ValuesHash},
     memory::{MemoryBudget, PAGE_SIZE_MAX},
     page::FetchedPage,
+    page_reader::PageReader,
     plan::SitePlan,
     progress::{
         Meter,
@@ -112,13 +111,14 @@ pub struct Preview {
 /// `browser` is the setting `scraper.browser`.
 pub async fn run(
     site: &Site,
+    reader: &'static dyn PageReader,
     tls: &Tls,
     browser: Option<&str>,
     pages_max: usize,
     saved: Option<Vec<u8>>,
 ) -> Result<Preview, ScrapeError> {
     let (sender, explanations) = mpsc::channel();
-    let plan = SitePlan { explanations: Some(sender), ..SitePlan::compile(site)? };
+    let plan = SitePlan { explanations: Some(sender), ..SitePlan::compile(site, reader)? };
     let preview =
         crawl_site(site, plan, tls, browser, PreviewLimits { pages_max, patience: Patience::Endless }, saved).await?;
     Ok(Preview { explanations: explanations.try_iter().collect(), ..preview })
@@ -128,6 +128,7 @@ pub async fn run(
 /// that reports its `progress` may take as long as a check.
 pub async fn for_pages(
     site: &Site,
+    reader: &'static dyn PageReader,
     tls: &Tls,
     browser: Option<&str>,
     progress: Option<&ProgressSender>,
@@ -136,7 +137,7 @@ pub async fn for_pages(
     let _permit = previews.acquire().await;
     let mut site = site.clone();
     site.retries = 0;
-    let plan = SitePlan { lists_amounts: site.products_only, ..SitePlan::compile(&site)? };
+    let plan = SitePlan { lists_amounts: site.products_only, ..SitePlan::compile(&site, reader)? };
     let fetcher = Fetcher::new(&site, &plan, tls, Arc::default())?;
     let pages_max = if site.products_only { 1 } else { SHOP_PAGES };
     let limits = PreviewLimits { pages_max, patience: progress.map_or(Patience::Brief, Patience::Long) };
@@ -152,8 +153,11 @@ pub async fn for_pages(
         amounts,
         ..
     } = crawl_site(&site, plan, tls, browser, limits, None).await?;
+    // The user chooses among all variants of the one page. The application limits their number.
     let offers_variants = progress.is_some() && site.products_only && site.fields.is_none();
-    items.truncate(if offers_variants { VARIANTS_MAX } else { ITEMS_SHOWN_MAX });
+    if !offers_variants {
+        items.truncate(ITEMS_SHOWN_MAX);
+    }
     let picture = async { picture::fetch(&fetcher, items.first()?.fields.get("image")?.as_str()?).await };
     Ok(SitePreview {
         picture: timeout(PICTURE_TIME_MAX, Box::pin(picture)).await.ok().flatten(),
@@ -251,7 +255,7 @@ fn stateless_context(
         fetcher,
         cache: None,
         cache_check: CacheCheck::default(),
-        price_drops: None,
+        steep_falls: None,
         browser,
         freshness: Freshness::default(),
         budget: Arc::new(MemoryBudget::new(Arc::new(Semaphore::new(1)))),
@@ -267,7 +271,8 @@ fn summarize(mut crawl: Crawl<'_>, found_pages: Vec<PageItems>, lateness: Option
     let is_unreachable = unreachable.is_some();
     let failure = items.is_empty().then(|| unreachable.unwrap_or_else(|| crawl.no_items()));
 
-    let is_blocked = items.is_empty() && crawl.product_failure().cause == ProblemCause::Blocked;
+    let is_blocked =
+        items.is_empty() && matches!(crawl.why_no_item(), NoItem::Refused | NoItem::Paused | NoItem::Challenge);
     let obstacle = crawl.obstacle();
     let amounts = crawl.take_amounts();
     let is_file = crawl.starts_at_file;
@@ -313,7 +318,7 @@ fn read_saved(plan: &SitePlan, crawl: &mut Crawl<'_>, body: Vec<u8>) -> Option<P
     crawl.record_visit(Visit { target, outcome, retries: 0, bytes: 0 })
 }
 
-/// Returns each item once. A product's own page wins over a list that mentions it.
+/// Returns each item once. An item's own page wins over a list that mentions it.
 fn distinct(found_pages: Vec<PageItems>, crawl: &mut Crawl<'_>) -> Vec<Item> {
     let all = found_pages.into_iter().flat_map(|page_items| page_items.items);
     let (mut mentioned, mut own): (Vec<_>, Vec<_>) = all.partition(|found| found.placement == Placement::Mentioned);

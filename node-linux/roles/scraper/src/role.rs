@@ -19,6 +19,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{
     Connections, Leader, Progress, ScrapeError, Upload, UploadError,
+    page_reader::PageReader,
     preview::api::{PreviewApi, PreviewPolicy},
     progress::{stages, terminal},
     publish::published_api,
@@ -44,7 +45,11 @@ pub enum RoleError {
 }
 
 /// Runs the role until `shutdown`, or until every site without an interval has had its run.
-pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), RoleError> {
+pub async fn run(
+    config: Config,
+    reader: &'static dyn PageReader,
+    shutdown: CancellationToken,
+) -> Result<(), RoleError> {
     let (listener, tls) = listen::open("scraper.operations", config.scraper.operations, &config).await?;
     let health = Health::new();
     let exchange = config.broker.exchange.as_deref();
@@ -57,7 +62,7 @@ pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), Role
     let gate = TokenGate::for_scraper(&config.api, move |headers| {
         orders.borrow().as_ref().is_some_and(|it| it.admits(headers))
     });
-    let previews = PreviewApi { policy, tls: tls.clone(), browser: config.scraper.browser.clone() };
+    let previews = PreviewApi { reader, policy, tls: tls.clone(), browser: config.scraper.browser.clone() };
     // Without messages about runs, this scraper takes no orders, and never reads a site from the pages.
     let previews = if config.scraper.run_messages { previews.routes() } else { axum::Router::new() };
     let router = operations(&health)
@@ -72,7 +77,7 @@ pub async fn run(config: Config, shutdown: CancellationToken) -> Result<(), Role
     let upload = Arc::new(FtpUpload::new(&config.ftp, &tls));
     let findings = watch::Sender::default();
     let leader = Some(Leader::Queue(broker.clone()));
-    let connections = Connections { tls, broker: broker.clone(), leader, upload, progress, findings, shutdown };
+    let connections = Connections { reader, tls, broker: broker.clone(), leader, upload, progress, findings, shutdown };
     let result = run_with_previews(&config.scraper, connections, preview_policy).await;
     health.set_draining();
     probe.abort();

@@ -21,6 +21,7 @@ use crate::{
     error::ScrapeError,
     fetch::client::Fetcher,
     leader::Leader,
+    page_reader::PageReader,
     plan::SitePlan,
     preview::api::PreviewPolicy,
     progress::{Progress, findings::LatestFindings},
@@ -43,6 +44,8 @@ const SHUTDOWN_GRACE: Duration = Duration::from_secs(3);
 
 /// What a scraper works with.
 pub struct Connections {
+    /// Reads the sites that have no selectors.
+    pub reader: &'static dyn PageReader,
     /// The authorities that sites are checked against.
     pub tls: Tls,
     /// Receives the items, and the messages about runs.
@@ -76,11 +79,11 @@ pub(crate) async fn run_with_previews(
     connections: Connections,
     preview_policy: watch::Sender<Option<PreviewPolicy>>,
 ) -> Result<(), ScrapeError> {
-    let Connections { tls, broker, leader, upload, progress, findings, shutdown } = connections;
+    let Connections { reader, tls, broker, leader, upload, progress, findings, shutdown } = connections;
     let mut settings = settings.clone();
     let progress = Arc::new(progress);
     let sites = std::mem::take(&mut settings.sites);
-    check(&sites, &tls)?;
+    check(&sites, reader, &tls)?;
     let _lock = folder::lock(&settings.state)?;
     let ids = Ids::read(&settings.state);
     let folders = SiteFolder::all(&settings.state, &sites, &ids);
@@ -95,6 +98,7 @@ pub(crate) async fn run_with_previews(
     let queue_time = watch::Sender::default();
     let shared = Arc::new(Shared {
         settings,
+        reader,
         tls,
         hosts: Arc::default(),
         broker,
@@ -126,10 +130,10 @@ pub(crate) async fn run_with_previews(
     }
 }
 
-fn check(sites: &[Site], tls: &Tls) -> Result<(), ScrapeError> {
+fn check(sites: &[Site], reader: &'static dyn PageReader, tls: &Tls) -> Result<(), ScrapeError> {
     let mut slugs = HashSet::new();
     for (index, site) in sites.iter().enumerate() {
-        let plan = SitePlan::compile(site)?;
+        let plan = SitePlan::compile(site, reader)?;
         if index < CLIENTS_TRIED {
             Fetcher::new(site, &plan, tls, Arc::default())?;
         }

@@ -1,15 +1,15 @@
-//! The HTTP API for programs: `/v1`, with a file for each subject. `prices::api` has those about prices.
+//! The HTTP API for programs: `/v1`, with a file for each subject.
 //!
 //! Each file declares its routes. The table in [`groups`] collects them for the router, for the OpenAPI document, and
 //! for the managers that forward them.
 
-pub(crate) mod authority;
+pub mod authority;
 pub(crate) mod channels;
-pub(crate) mod definitions;
+pub mod definitions;
 mod erasures;
-pub(crate) mod failure;
+pub mod failure;
 pub(crate) mod fault_mails;
-pub(crate) mod files;
+pub mod files;
 pub(crate) mod held_lists;
 mod item_removal;
 pub(crate) mod items;
@@ -18,12 +18,15 @@ pub(crate) mod replicas;
 mod runs;
 pub(crate) mod settings;
 mod status;
-pub(crate) mod uploads;
+pub mod uploads;
 mod work;
 
-use std::sync::LazyLock;
-
-use axum::{Json, Router, extract::State, middleware, response::Response};
+use axum::{
+    Json, Router,
+    extract::State,
+    middleware,
+    response::{IntoResponse as _, Response},
+};
 use symphony_adapters::http;
 use symphony_cluster::{election, operate};
 use symphony_model::api::OWNER_HEADER;
@@ -34,26 +37,30 @@ use symphony_service::{
 };
 use symphony_store::Store;
 
-use crate::{
-    WebState, managers,
-    prices::api::{comparison, imports, watches, watchlist},
-};
+use crate::{WebState, application::Application, managers};
 
-/// The OpenAPI document of a web node.
-pub(crate) static OPENAPI: LazyLock<serde_json::Value> = LazyLock::new(|| {
-    let tags = groups().into_iter().map(Group::into_tag).collect();
-    openapi::document("Symphony web node", "Every web node answers reads. Only the leader accepts writes.", tags)
-});
+/// Returns the OpenAPI document of a web node.
+pub(crate) fn document(web: &WebState) -> &serde_json::Value {
+    web.openapi.get_or_init(|| {
+        let tags = groups(&*web.application).into_iter().map(Group::into_tag).collect();
+        openapi::document("Symphony web node", "Every web node answers reads. Only the leader accepts writes.", tags)
+    })
+}
+
+/// Answers with the OpenAPI document of this node.
+pub(crate) async fn send_document(State(web): State<WebState>) -> Response {
+    Json(document(&web)).into_response()
+}
 
 /// Returns the router of the API, with the checks of the API token. The forms of the pages call it too.
 pub(crate) fn router(web: &WebState) -> Router<WebState> {
-    let document = Routes::new().route(openapi::own_document(), async || Json(&*OPENAPI));
+    let document = Routes::new().route(openapi::own_document(), send_document);
     let probes = election::probes::router(web.leadership.clone());
     let probes = probes.layer(middleware::map_response_with_state(web.database.clone(), name_owner));
 
     let mut public = document.into_router().merge(probes);
     let mut private = Router::new();
-    for group in groups() {
+    for group in groups(&*web.application) {
         if group.is_private {
             private = private.merge(group.routes.into_router());
         } else {
@@ -72,8 +79,8 @@ async fn name_owner(State(database): State<Store>, mut response: Response) -> Re
 }
 
 /// Returns the routes that a manager forwards to the leader.
-pub fn leader_api() -> LeaderApi {
-    let forwarded: Vec<_> = groups().into_iter().filter(|group| group.is_forwarded).collect();
+pub fn leader_api(application: &dyn Application) -> LeaderApi {
+    let forwarded: Vec<_> = groups(application).into_iter().filter(|group| group.is_forwarded).collect();
     LeaderApi {
         paths: forwarded.iter().flat_map(|group| group.routes.paths()).cloned().collect(),
         tags: forwarded.into_iter().map(Group::into_tag).collect(),
@@ -81,9 +88,8 @@ pub fn leader_api() -> LeaderApi {
 }
 
 /// Returns all routes, in the order of the OpenAPI document.
-fn groups() -> Vec<Group> {
-    let configuration = imports::routes()
-        .merge(uploads::routes())
+fn groups(application: &dyn Application) -> Vec<Group> {
+    let configuration = uploads::routes()
         .also_document(managers::preview_routes().into_operations())
         .merge(previews::routes())
         .merge(settings::routes())
@@ -92,18 +98,18 @@ fn groups() -> Vec<Group> {
     let this_node =
         Routes::new().also_document(election::probes::operations()).also_document(election::api::operations());
 
-    vec![
+    let first = [
         // Managers answer the reads of items and changes themselves.
         Group::new("Items", symphony_routes::items::routes()),
         Group::new("Items", items::routes().merge(item_removal::routes())).forwarded(),
         Group::new("Items", erasures::routes()).private().forwarded(),
         Group::new("Changes", symphony_routes::changes::routes()),
         Group::new("Changes", runs::routes()).forwarded(),
-        Group::new("Watchlist", watchlist::routes()).forwarded(),
-        Group::new("Comparison", comparison::routes()).forwarded(),
+    ];
+    let others = [
         Group::new("Sites, feeds and rules", definitions::routes()).forwarded(),
         Group::new("Imports, previews and settings", configuration).private().forwarded(),
-        Group::new("Watches and held lists", watches::routes().merge(held_lists::routes())).private().forwarded(),
+        Group::new("Watches and held lists", held_lists::routes()).private().forwarded(),
         Group::new("Scrapers", work::routes()),
         Group::new("Replicas", replicas::check_in_routes()),
         Group::new("Replicas", replicas::routes()).forwarded(),
@@ -112,11 +118,21 @@ fn groups() -> Vec<Group> {
         Group::new("Members", Routes::new().also_document(election::members::operations())),
         Group::new("This node", status::routes()).forwarded(),
         Group::new("This node", this_node.merge(fault_mails::routes())),
-    ]
+    ];
+
+    // The application's own headings follow the changes. Under a shared heading, its routes come first.
+    let mut added = application.api();
+    let mut groups = Vec::from(first);
+    groups.extend(added.extract_if(.., |group| others.iter().all(|other| other.name != group.name)));
+    for other in others {
+        groups.extend(added.extract_if(.., |group| group.name == other.name));
+        groups.push(other);
+    }
+    groups
 }
 
 /// The routes under one heading of the OpenAPI document.
-struct Group {
+pub struct Group {
     name: &'static str,
     routes: Routes<WebState>,
     is_private: bool,
@@ -125,17 +141,19 @@ struct Group {
 
 impl Group {
     /// Returns a group in which only changes need the API token.
-    fn new(name: &'static str, routes: Routes<WebState>) -> Self {
+    pub fn new(name: &'static str, routes: Routes<WebState>) -> Self {
         Self { name, routes, is_private: false, is_forwarded: false }
     }
 
     /// Requires the API token for reads, too.
-    fn private(self) -> Self {
+    #[must_use]
+    pub fn private(self) -> Self {
         Self { is_private: true, ..self }
     }
 
     /// Lets managers forward these routes to the leader.
-    fn forwarded(self) -> Self {
+    #[must_use]
+    pub fn forwarded(self) -> Self {
         Self { is_forwarded: true, ..self }
     }
 

@@ -13,17 +13,18 @@ use symphony_model::{definition::Source, records::Token};
 use symphony_store::{DatabaseError, DefinitionHead, Store};
 use tokio::sync::Mutex;
 
-pub(super) use self::defined::{Defined, DefinedSite, Feeds};
+pub use self::defined::{Defined, DefinedSite, Feeds};
 use self::replica::Replica;
-use super::leadership::LeadershipHandle;
+use super::{application::SiteManager, leadership::LeadershipHandle};
 
 /// Reads the definitions. Clones share their copy.
 #[derive(Clone)]
-pub(crate) struct Definitions(Arc<Shared>);
+pub struct Definitions(Arc<Shared>);
 
 struct Shared {
     database: Store,
     leadership: LeadershipHandle,
+    manager: Arc<dyn SiteManager>,
     /// The configuration file of this node.
     source: Source,
     /// The digest of `source`.
@@ -32,15 +33,20 @@ struct Shared {
 }
 
 impl Definitions {
-    pub(crate) fn new(config: &Config, database: Store, leadership: LeadershipHandle) -> Self {
+    pub(crate) fn new(
+        config: &Config,
+        database: Store,
+        leadership: LeadershipHandle,
+        manager: Arc<dyn SiteManager>,
+    ) -> Self {
         let source = Source::for_node(leadership.current().me, config.node_entries());
         let digest = source.digest();
-        Self(Arc::new(Shared { database, leadership, source, digest, replica: Mutex::default() }))
+        Self(Arc::new(Shared { database, leadership, manager, source, digest, replica: Mutex::default() }))
     }
 
     /// Returns the definitions with every change that was committed before the call. While nothing changes, it is the
     /// same `Arc`. On the leader, they include its own file.
-    pub(crate) async fn current(&self) -> Result<Arc<Defined>, DatabaseError> {
+    pub async fn current(&self) -> Result<Arc<Defined>, DatabaseError> {
         Box::pin(self.declared(self.0.leadership.current().promoted)).await
     }
 
@@ -68,7 +74,7 @@ impl Definitions {
         let head = self.0.database.definition_head().await?;
         let mut replica = self.0.replica.lock().await;
         if !replica.is_at(head) {
-            replica.refresh(&self.0.database).await?;
+            replica.refresh(&self.0.database, &*self.0.manager).await?;
         }
         Ok(replica.defined())
     }

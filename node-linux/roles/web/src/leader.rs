@@ -10,4 +10,4 @@ pub(crate) mod outbox;
 pub(crate) mod retention;
 pub(crate) mod search_index;
 pub(crate) mod silence;
-pub(crate) mod task;
+pub mod task;

@@ -14,22 +14,22 @@
 //! - `leadership`: raises the fence after a won election, and says whether this node may write.
 //! - `ticks`, `error`, `metric_help`: helpers.
 //!
-//! `prices` stands beside these lines. It has the routes, tasks and pages that only the price tracker needs.
+//! An [`Application`] adds its own routes, pages and tasks. The public modules are those that it builds them from.
 //!
 //! This crate is a part of the program `symphony`. Only that is an interface: names here may change in any release.
 
 mod alerting;
-mod api;
+pub mod api;
+pub mod application;
 mod background;
-mod definitions;
+pub mod definitions;
 mod error;
-mod leader;
+pub mod leader;
 pub mod leadership;
 mod managers;
 pub mod metric_help;
 mod node;
-mod prices;
-mod problems;
+pub mod problems;
 mod replicas;
 mod runs;
 mod schedule;
@@ -37,14 +37,15 @@ mod server;
 mod state;
 mod stored_file;
 mod ticks;
-mod ui;
+pub mod ui;
 mod writes;
 
 pub use self::{
     api::leader_api,
+    application::{Application, NoApplication},
     error::WebError,
     node::{Setup, WebNode, run},
     server::{router, serve},
-    state::{ListsRead, ManagerOpenApi, WebState},
+    state::{ListsRead, ManagerOpenApi, Parts, WebState},
     ui::DevControl,
 };

@@ -26,7 +26,7 @@ use crate::{
     leadership::{self, PromotionConfig},
     managers::{self, Managers},
     server::serve,
-    state::{ListsRead, ManagerOpenApi, WebState},
+    state::{ListsRead, Parts, WebState},
     ui::{self, Console, DevControl, Frames},
 };
 
@@ -62,15 +62,11 @@ pub enum Setup {
 }
 
 /// Runs the role until `shutdown`.
-pub async fn run(
-    config: &Config,
-    manager_openapi: ManagerOpenApi,
-    shutdown: CancellationToken,
-) -> Result<(), WebError> {
+pub async fn run(config: &Config, parts: Parts, shutdown: CancellationToken) -> Result<(), WebError> {
     let hangups = Hangups::listen().map_err(ServiceError::system("wait for SIGHUP"))?;
     let (listener, tls) = listen::open("web.listen", config.web.listen, config).await?;
     match WebNode::start(config, &tls, listener, Setup::Member, &shutdown).await? {
-        Some(node) => node.serve(hangups, None, manager_openapi, shutdown).await,
+        Some(node) => node.serve(hangups, None, parts, shutdown).await,
         None => Ok(()),
     }
 }
@@ -139,7 +135,7 @@ impl WebNode {
         Self { own_queue: Some(queue), ..self }
     }
 
-    /// Lets this node report when it has read all price lists.
+    /// Lets this node report when it has read all lists.
     #[must_use]
     pub fn with_lists_read(self, lists_read: ListsRead) -> Self {
         Self { lists_read, ..self }
@@ -155,7 +151,7 @@ impl WebNode {
         self,
         hangups: Hangups,
         dev: Option<DevControl>,
-        manager_openapi: ManagerOpenApi,
+        parts: Parts,
         shutdown: CancellationToken,
     ) -> Result<(), WebError> {
         let Self {
@@ -185,8 +181,7 @@ impl WebNode {
         let stop = CancellationToken::new();
         let (own_cluster, cluster) = watch::channel(None);
         let (leadership, promoter) = leadership::start(promotion, cluster, status.clone(), stop.clone());
-        let mut state =
-            WebState::new(config, &url, database.clone(), leadership.clone(), bearer, health, manager_openapi);
+        let mut state = WebState::new(config, &url, database.clone(), leadership.clone(), bearer, health, parts);
         state.lists_read = lists_read;
         state.own_queue = own_queue;
         if let Some(front) = &front {

@@ -20,9 +20,11 @@ use symphony_faults::{DATABASE, stages::within};
 use symphony_store::DatabaseError;
 use tokio::time::timeout;
 
-pub(crate) use self::{
+pub use self::{
     alerts::lacks_mail_server,
     entry::{ProblemDetail, ProblemEntry, ProblemKind},
+};
+pub(crate) use self::{
     faults::faults_beside_stages,
     silent_rules::MetNeeds,
     summary::{ProblemSummary, RecentProblems},
@@ -76,7 +78,7 @@ async fn read_stored(web: &WebState) -> Result<Vec<ProblemEntry>, DatabaseError>
     let numbers = web.database.number_columns().await?;
 
     let mut entries = alerts::stuck_notices(web).await?;
-    entries.extend(sources::products(web).await?);
+    entries.extend(web.application.problems(web).await?);
     entries.extend(sites::read(&web.database, &defined).await?);
     entries.extend(sources::links(&web.database).await?);
     entries.extend(sources::lists(&web.database).await?);

@@ -3,21 +3,21 @@
 use std::collections::BTreeMap;
 
 use symphony_model::{
-    alert::{Notice, Recipients},
+    alert::Recipients,
     notice::{KeyName, Subject},
     records::Token,
     run::{RunMessage, RunResult},
     schedule::SiteSchedule,
 };
-use symphony_prices_model::watchlist::{HealthNotice, ProductView};
-use symphony_store::{DatabaseError, ProductRun, Products, RunReport, Store};
+use symphony_store::{DatabaseError, RunReport, Store};
 
-use crate::{alerting::Alerting, definitions::Defined};
+use crate::{alerting::Alerting, application::SiteManager, definitions::Defined};
 
 /// Stores messages for the leader with the token `fence`.
 pub(crate) struct RunWriter<'a> {
     pub(crate) database: &'a Store,
     pub(crate) alerting: &'a Alerting,
+    pub(crate) manager: &'a dyn SiteManager,
     pub(crate) defined: &'a Defined,
     pub(crate) fence: &'a Token,
 }
@@ -25,8 +25,7 @@ pub(crate) struct RunWriter<'a> {
 impl RunWriter<'_> {
     /// Stores messages of the queue, and returns the number of items that they mark as gone.
     pub(crate) async fn store(&self, messages: &[RunMessage]) -> Result<u64, DatabaseError> {
-        let Self { database, alerting, defined, fence } = self;
-        let word = |notice, product: &_, others: &_| alerting.notices().product_health(notice, product, others);
+        let Self { database, defined, fence, .. } = self;
 
         // The unread items of a result are compared with the site's previous result, which must be stored by then. So a
         // message with unread items begins a new transaction.
@@ -36,11 +35,11 @@ impl RunWriter<'_> {
             if let Some(first) = part.first()
                 && let Some(result) = result_with_unread_items(first)
                 && let name = defined.present_name(&first.site)
-                && defined.product(name).is_none()
+                && !defined.is_managed(name)
             {
                 self.report_unread(name, first.started_at_ms, result).await?;
             }
-            gone += database.store_runs(fence, &self.reports(part, &word), &defined.rules).await?;
+            gone += database.store_runs(fence, &self.reports(part), &defined.rules).await?;
         }
         Ok(gone)
     }
@@ -51,29 +50,19 @@ impl RunWriter<'_> {
         messages: &[RunMessage],
         schedules: &[&SiteSchedule],
     ) -> Result<(), DatabaseError> {
-        let Self { database, alerting, defined, fence } = self;
-        let word = |notice, product: &_, others: &_| alerting.notices().product_health(notice, product, others);
-        database.store_unchanged_runs(fence, &self.reports(messages, &word), &defined.rules, schedules).await
+        let Self { database, defined, fence, .. } = self;
+        database.store_unchanged_runs(fence, &self.reports(messages), &defined.rules, schedules).await
     }
 
-    fn reports<'a>(
-        &'a self,
-        messages: &'a [RunMessage],
-        word: &'a (dyn Fn(HealthNotice, &ProductView, &[ProductView]) -> Notice + Sync),
-    ) -> Vec<RunReport<'a>> {
-        let Self { alerting, defined, .. } = self;
+    fn reports<'a>(&'a self, messages: &'a [RunMessage]) -> Vec<RunReport<'a>> {
+        let Self { alerting, manager, defined, .. } = self;
         let report = |message: &'a RunMessage| {
             let Some(result) = &message.result else { return RunReport::Site(message, None) };
-            let name = defined.present_name(&message.site);
-            match defined.product(name) {
-                Some(site) => RunReport::Product(ProductRun {
-                    message,
-                    result,
-                    site,
-                    products: Products { sites: &defined.products, rules: &defined.rules, word },
-                }),
-                None => RunReport::Site(message, Some(Box::new(alerting.notices().site_condition(name, result)))),
+            if let Some(managed) = manager.result(message, defined, alerting.notices()) {
+                return RunReport::Managed(message, managed);
             }
+            let notice = alerting.notices().site_condition(defined.present_name(&message.site), result);
+            RunReport::Site(message, Some(Box::new(notice)))
         };
         messages.iter().map(report).collect()
     }
@@ -106,7 +95,7 @@ impl RunWriter<'_> {
             let items: Vec<_> = items.iter().collect();
             if !items.is_empty() {
                 let subject = Subject::UnreadItems { site: KeyName::new(site), recipient };
-                let notice = alerting.notices().unread_products(site, &items, result);
+                let notice = alerting.notices().unread_items(site, &items, result);
                 database.begin_problem(fence, &subject, started_at_ms, &notice, channel).await?;
             }
         }

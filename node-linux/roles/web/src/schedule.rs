@@ -25,8 +25,8 @@ use tokio::{
 use self::unstored::UnstoredResults;
 use crate::{
     alerting::Alerting,
+    application::SiteManager,
     definitions::{Defined, DefinedSite, Definitions},
-    prices::cadences::Cadences,
     runs::RunWriter,
 };
 
@@ -38,11 +38,12 @@ const OUTAGE_AFTER: Duration = Duration::from_secs(10);
 const PROGRESS_WAIT_MAX: Duration = Duration::from_millis(20);
 
 /// The schedule of this node, while it leads.
-pub(crate) struct Scheduler {
+pub struct Scheduler {
     database: Store,
     definitions: Definitions,
     config: Arc<Config>,
     bearer: Bearer,
+    manager: Arc<dyn SiteManager>,
     loaded: Mutex<Option<Loaded>>,
     /// The scrapers that were silent at the last check, with the term of that check.
     silent: watch::Sender<(u64, Vec<String>)>,
@@ -51,7 +52,6 @@ pub(crate) struct Scheduler {
 struct Loaded {
     schedule: Schedule,
     unstored: UnstoredResults,
-    cadences: Cadences,
     token: Token,
     /// The definitions that its sites come from.
     defined: Option<Arc<Defined>>,
@@ -64,8 +64,22 @@ struct Loaded {
 }
 
 impl Scheduler {
-    pub(crate) fn new(database: Store, definitions: Definitions, config: Arc<Config>, bearer: Bearer) -> Self {
-        Self { database, definitions, config, bearer, loaded: Mutex::default(), silent: watch::Sender::default() }
+    pub(crate) fn new(
+        database: Store,
+        definitions: Definitions,
+        config: Arc<Config>,
+        bearer: Bearer,
+        manager: Arc<dyn SiteManager>,
+    ) -> Self {
+        Self {
+            database,
+            definitions,
+            config,
+            bearer,
+            manager,
+            loaded: Mutex::default(),
+            silent: watch::Sender::default(),
+        }
     }
 
     /// Returns the scrapers that have declared a site, and have not been heard lately.
@@ -110,7 +124,7 @@ impl Scheduler {
     ) -> Result<Option<Orders>, DatabaseError> {
         let mut loaded = self.load(token, true).await?;
         let now_ms = loaded.now_ms();
-        let Loaded { schedule, unstored, cadences, defined: Some(defined), .. } = &mut *loaded else { return Ok(None) };
+        let Loaded { schedule, unstored, defined: Some(defined), .. } = &mut *loaded else { return Ok(None) };
         let Some(mut orders) = schedule.poll(poll, now_ms) else { return Ok(None) };
 
         let repeated = repeated_runs(schedule, defined, &poll.scraper, &orders.start);
@@ -122,7 +136,8 @@ impl Scheduler {
         let unsaved = schedule.unsaved();
         let round_goes_on = unstored.round_goes_on(schedule, now_ms);
         if poll.is_leaving || !unstored.may_wait(&unsaved, &orders.start, round_goes_on, now_ms) {
-            let writer = RunWriter { database: &self.database, alerting, defined, fence: token };
+            let writer =
+                RunWriter { database: &self.database, alerting, manager: &*self.manager, defined, fence: token };
             match unstored.take().as_slice() {
                 [] => self.database.save_schedules(token, &unsaved).await?,
                 results => Box::pin(writer.store_unchanged(results, &unsaved)).await?,
@@ -130,18 +145,14 @@ impl Scheduler {
             schedule.saved();
         }
 
-        Box::pin(self.complete_grants(token, defined, repeated, &mut orders.start)).await?;
-        for grant in &mut orders.start {
-            if let Some(site) = defined.product(&grant.site.name) {
-                grant.cadence = Some(Box::pin(cadences.get(&self.database, token, &site.shop, now_ms)).await?);
-            }
-        }
+        Box::pin(self.complete_grants(defined, repeated, &mut orders.start)).await?;
+        self.manager.complete_grants(&self.database, token, defined, &mut orders.start, now_ms).await?;
         let preview_token = Some(self.bearer.sign(symphony_model::api::SCRAPER_TOKEN_PURPOSE));
         Ok(Some(Orders { reach: self.config.api.reach(), preview_token, ..orders }))
     }
 
     /// See [`Schedule::make_due`].
-    pub(crate) async fn make_due(&self, token: &Token, site: &str) -> Result<(), DatabaseError> {
+    pub async fn make_due(&self, token: &Token, site: &str) -> Result<(), DatabaseError> {
         let mut loaded = self.load(token, false).await?;
         let now_ms = loaded.now_ms();
         loaded.schedule.make_due(site, now_ms);
@@ -174,21 +185,17 @@ impl Scheduler {
     /// Adds its settings to each grant, and what the database knows about its site.
     async fn complete_grants(
         &self,
-        token: &Token,
         defined: &Defined,
         repeated: Vec<(SiteRef, i64)>,
         grants: &mut [Grant],
     ) -> Result<(), DatabaseError> {
         let mut routines = self.database.routines(repeated).await?;
-        let tracked: Vec<_> = grants.iter().filter_map(|grant| defined.product(&grant.site.name)).collect();
-        let mut products = self.database.expected_products(token, &tracked).await?;
 
         for grant in grants {
             grant.settings = api_site(defined, grant).map(|site| serde_json::json!(site.settings));
-            grant.product = products.remove(&grant.site.name);
             // A result that skips the queue waits in this node's memory, with its schedule. Only the sole writer of a
             // database may allow that, because it has no successor that must know the schedule.
-            let may_skip_queue = self.database.is_sole_writer() && grant.product.is_some();
+            let may_skip_queue = self.database.is_sole_writer() && defined.is_managed(&grant.site.name);
             grant.routine = routines.remove(&grant.site.name).map(|routine| Routine { may_skip_queue, ..routine });
         }
         Ok(())
@@ -210,7 +217,6 @@ impl Scheduler {
                 Loaded {
                     schedule,
                     unstored: UnstoredResults::default(),
-                    cadences: Cadences::default(),
                     token: token.clone(),
                     defined: None,
                     sources: BTreeSet::new(),
@@ -237,7 +243,6 @@ impl Loaded {
         if !self.defined.as_ref().is_some_and(|known| Arc::ptr_eq(known, &defined)) {
             self.schedule.set_sites(defined.sites().map(scheduled_site), self.now_ms());
             self.sources = defined.sites().flat_map(|site| &site.declared_by).map(|(id, _)| id.clone()).collect();
-            self.cadences.follow(&defined);
             self.defined = Some(defined);
         }
     }

@@ -21,7 +21,6 @@ use crate::{
     api,
     background::{config_sync, database_health, general_settings, row_counts},
     leader::{clock, definitions, erasure, lists, migration, muted_limits, outbox, retention, search_index},
-    prices::leader::watchlist,
     ui::{self, Frames},
 };
 
@@ -46,7 +45,7 @@ pub async fn serve(
         task::spawn(lists::run(web.clone())),
         task::spawn(muted_limits::run(web.clone())),
         task::spawn(outbox::run(web.clone())),
-        task::spawn(watchlist::run(web.clone())),
+        task::spawn(run_application(web.clone())),
         task::spawn(general_settings::run(web.clone())),
     ];
     let routes = router(web.clone()).merge(others).layer(middleware::from_fn_with_state(web.clone(), ui::in_own_zone));
@@ -63,4 +62,8 @@ pub async fn serve(
 pub fn router(web: WebState) -> Router {
     let operations = http::operations(&web.health);
     api::router(&web).merge(ui::routes(Frames { web: web.clone() })).with_state(web).merge(operations)
+}
+
+async fn run_application(web: WebState) {
+    web.application.run(&web).await;
 }

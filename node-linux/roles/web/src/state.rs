@@ -2,7 +2,7 @@
 
 use std::{
     sync::{
-        Arc,
+        Arc, OnceLock,
         atomic::{AtomicBool, AtomicU64},
     },
     time::Instant,
@@ -24,9 +24,9 @@ use super::{definitions::Definitions, leadership::LeadershipHandle};
 use crate::{
     alerting::Alerting,
     api::items::SharedWrites,
+    application::Application,
     definitions::Defined,
     leader::erasure::ErasureSignals,
-    prices::watchlist::view_cache::ViewCache,
     problems::{MetNeeds, RecentProblems},
     replicas::Replicas,
     schedule::Scheduler,
@@ -36,11 +36,19 @@ use crate::{
 /// Most disagreements in the log and in the status.
 const DISAGREEMENTS_MAX: usize = 20;
 
-/// Tells when the leader began its latest search for price lists that found none left to read.
+/// Tells when the leader began its latest search for lists that found none left to read.
 pub type ListsRead = watch::Sender<Option<Instant>>;
 
 /// Returns the OpenAPI document of a manager, which the API page shows beside that of the web node.
 pub type ManagerOpenApi = fn(LeaderApi) -> serde_json::Value;
+
+/// What the program gives a web node.
+pub struct Parts {
+    /// What runs on top of the pipeline. Each node needs its own, because it may keep what it has read.
+    pub application: Arc<dyn Application>,
+    /// See [`ManagerOpenApi`].
+    pub manager_openapi: ManagerOpenApi,
+}
 
 /// Shared by all requests. Cheap to clone.
 #[derive(Clone)]
@@ -53,12 +61,20 @@ pub struct WebState {
     pub bearer: Bearer,
     /// Reports the dependency `database`.
     pub health: Health,
+    /// What runs on top of the pipeline.
+    pub application: Arc<dyn Application>,
+    /// The OpenAPI document of this node, once it was asked for.
+    pub(crate) openapi: Arc<OnceLock<serde_json::Value>>,
     pub(crate) manager_openapi: ManagerOpenApi,
-    pub(crate) config: Arc<Config>,
-    pub(crate) alerting: Arc<Alerting>,
-    pub(crate) definitions: Definitions,
-    pub(crate) scheduler: Arc<Scheduler>,
-    /// Set when scraped items arrive. A price list then takes shorter steps.
+    /// The configuration of this node.
+    pub config: Arc<Config>,
+    /// Words the leader's notices.
+    pub alerting: Arc<Alerting>,
+    /// This node's copy of the sites, feeds and rules.
+    pub definitions: Definitions,
+    /// The schedule of runs, while this node leads.
+    pub scheduler: Arc<Scheduler>,
+    /// Set when scraped items arrive. A list then takes shorter steps.
     pub(crate) has_scraped_items: Arc<AtomicBool>,
     /// Number of the steps of the database's clock that this node has seen.
     pub(crate) clock_steps: Arc<AtomicU64>,
@@ -79,7 +95,6 @@ pub struct WebState {
     pub(crate) met_needs: MetNeeds,
     pub(crate) erasures: ErasureSignals,
     pub(crate) lists_read: ListsRead,
-    pub(crate) product_views: ViewCache,
     /// Whether this is the only node of `symphony serve`.
     pub(crate) is_standalone: bool,
 }
@@ -93,15 +108,21 @@ impl WebState {
         leadership: LeadershipHandle,
         bearer: Bearer,
         health: Health,
-        manager_openapi: ManagerOpenApi,
+        Parts { application, manager_openapi }: Parts,
     ) -> Self {
+        let database = database.with_extension(application.extension());
         let general = watch::Sender::default();
         let usual_url = config.web.managers.first().map_or(url, String::as_str).to_owned();
-        let alerting = Arc::new(Alerting::new(&config, usual_url, general.subscribe()));
-        let definitions = Definitions::new(&config, database.clone(), leadership.clone());
+        let alerting = Arc::new(Alerting::new(&config, usual_url, general.subscribe(), application.phrasing()));
+        let definitions = Definitions::new(&config, database.clone(), leadership.clone(), application.clone());
         let config = Arc::new(config);
-        let scheduler =
-            Arc::new(Scheduler::new(database.clone(), definitions.clone(), Arc::clone(&config), bearer.clone()));
+        let scheduler = Arc::new(Scheduler::new(
+            database.clone(),
+            definitions.clone(),
+            Arc::clone(&config),
+            bearer.clone(),
+            application.clone(),
+        ));
 
         Self {
             writes: Writes::new(database.clone(), health.clone()),
@@ -109,6 +130,8 @@ impl WebState {
             leadership,
             bearer,
             health,
+            application,
+            openapi: Arc::default(),
             manager_openapi,
             config,
             alerting,
@@ -128,7 +151,6 @@ impl WebState {
             met_needs: MetNeeds::default(),
             erasures: ErasureSignals::default(),
             lists_read: ListsRead::default(),
-            product_views: ViewCache::default(),
             is_standalone: false,
         }
     }
@@ -145,7 +167,8 @@ impl WebState {
 
     /// Makes it the only node of `symphony serve`, which users reach at `url`.
     pub(crate) fn standalone(self, url: String) -> Self {
-        let alerting = Arc::new(Alerting::new(&self.config, url, self.general.subscribe()));
+        let alerting =
+            Arc::new(Alerting::new(&self.config, url, self.general.subscribe(), self.application.phrasing()));
         Self { alerting, is_standalone: true, ..self }
     }
 }

@@ -1,23 +1,22 @@
 //! HTML pages under `/app`. They work without scripts and load nothing from other sites.
 //!
-//! - `stored_items`, `stored_files`, `tracking`, `status`, `account`: the pages, by subject. `prices::ui` has those
-//!   about prices.
+//! - `stored_items`, `stored_files`, `lists`, `tracking`, `status`, `account`: the pages, by subject.
 //! - `api_reference`, `logout`: the API page, and the end of a session.
 //! - `forms`, `widgets`, `frame`: the parts that pages are built from.
 //!
 //! This file has the paths of the pages.
 
-pub(crate) mod account;
+pub mod account;
 mod api_reference;
-pub(crate) mod forms;
-pub(crate) mod frame;
+pub mod forms;
+pub mod frame;
 pub(crate) mod lists;
 mod logout;
 mod status;
 mod stored_files;
-pub(crate) mod stored_items;
-pub(crate) mod tracking;
-pub(crate) mod widgets;
+pub mod stored_items;
+pub mod tracking;
+pub mod widgets;
 
 use axum::{
     Extension, Router,
@@ -26,9 +25,10 @@ use axum::{
     routing::{get, post},
 };
 use symphony_adapters::http::BodyLimit;
-use symphony_prices_model::comparison::ComparisonSelection;
 use symphony_routes::export;
 use tokio_util::sync::CancellationToken;
+
+use self::forms::background;
 
 pub use self::forms::console::DevControl;
 use self::{
@@ -44,27 +44,19 @@ use self::{
 };
 pub(super) use self::{forms::console::Console, frame::layout::Frames, widgets::time::in_own_zone};
 use super::WebState;
-use crate::prices::ui::{add, compare, import, same_product, watch_submit, watchlist};
 
 /// Returns the routes of the pages that need only the database, and a redirect from `/`.
 pub(crate) fn routes(frames: Frames) -> Router<WebState> {
     let overviews = Extension(Overviews::default());
-    let exports = export::routes("/app").merge(export::route::<ComparisonSelection, _>("/app")).into_router();
+    let exports = export::routes("/app").into_router();
     let data = exports.route("/app/items/{id}/json", get(symphony_routes::items::one));
     Router::new()
         .route("/", get(|| async { Redirect::temporary("/app/") }))
         .route("/app", get(|| async { Redirect::temporary("/app/") }))
-        .route("/app/", get(watchlist::start_page).layer(overviews.clone()))
-        .route("/app/watchlist", get(watchlist::list::page))
-        .route("/app/products/{name}", get(watchlist::product::page))
-        .route("/app/products/{name}/picture", get(watchlist::picture::content))
         .route("/app/items", get(items::page).layer(overviews.clone()))
         .route("/app/changes", get(changes::page).layer(overviews.clone()))
-        .route("/app/compare", get(compare::page))
-        .route("/app/sites", get(sites::page).layer(overviews))
-        .route("/app/items/{id}", get(watchlist::item_page))
-        .route("/app/items/{id}/watch", post(watch_submit::set))
-        .route("/app/items/{id}/unwatch", post(watch_submit::remove))
+        .route("/app/sites", get(sites::page).layer(overviews.clone()))
+        .merge(frames.web.application.pages().layer(overviews))
         .merge(data)
         .route("/app/files", get(files::page))
         .route("/app/files/{sha256}", get(crate::api::files::content))
@@ -89,19 +81,11 @@ pub(crate) fn console_routes(console: Console, stop: &CancellationToken) -> Rout
         .route("/app/logout", post(logout::log_out))
         .route("/app/password", get(login::invitation).post(login::set_password))
         .route("/app/actions", post(actions::run))
-        .route(compare::roles::PATH, get(compare::roles::page).post(compare::roles::submit))
-        .route("/app/items/{id}/match", get(same_product::choices).post(same_product::submit))
-        .route("/app/watchlist", post(watchlist::actions::submit))
-        .route("/app/products/{name}", post(watchlist::product::submit))
-        .route("/app/products/{name}/address", post(watchlist::address::submit))
-        .route("/app/add", get(add::page).post(add::submit))
-        .route(add::background::ROUTE, get(add::background::page).post(add::background::cancel))
-        .route("/app/import", get(import::page).post(import::submit).layer(with_file.layer()))
+        .route(background::ROUTE, get(background::page).post(background::cancel))
         .route("/app/erase", get(erase::page).post(erase::submit))
         .route(new_site::PATH, get(new_site::page).post(new_site::submit))
         .route("/app/sites/{name}", get(site::page))
         .route("/app/sites/{name}/edit", get(site::edit).post(site::save))
-        .route("/app/sites/{name}/price", get(add::correction).post(add::correct))
         .route("/app/lists", get(feeds::page).post(feeds::begin).layer(with_file.layer()))
         .route("/app/lists/{name}", get(feeds::edit).post(feeds::upload).layer(with_file.layer()))
         .route("/app/list", post(feeds::submit))
@@ -109,7 +93,8 @@ pub(crate) fn console_routes(console: Console, stop: &CancellationToken) -> Rout
         .route("/app/rules/{name}", get(rules::edit))
         .route("/app/rule", get(rules::new).post(rules::submit))
         .route("/app/settings", get(settings::page).post(settings::submit))
-        .layer(Extension(add::background::Jobs::new(stop)))
+        .merge(console.web.application.console_pages())
+        .layer(Extension(background::Jobs::new(stop)))
         .with_state(console)
 }
 

@@ -15,40 +15,48 @@ const MUTED: &str = "color: #767676; font-size: 13px";
 
 /// The parts of a mail, in their order.
 #[derive(Default)]
-pub(crate) struct Draft {
-    pub(crate) subject: String,
-    pub(crate) paragraphs: Vec<String>,
-    pub(crate) entries: Vec<Entry>,
+pub struct Draft {
+    /// The subject of the mail.
+    pub subject: String,
+    /// Paragraphs before the entries.
+    pub paragraphs: Vec<String>,
+    /// The items that the mail is about.
+    pub entries: Vec<Entry>,
     /// Paragraphs after the entries.
-    pub(crate) notes: Vec<Note>,
+    pub notes: Vec<Note>,
     /// Why the reader gets the mail.
-    pub(crate) reason: String,
+    pub reason: String,
 }
 
 /// A paragraph that ends with a link to a page of Symphony.
-pub(crate) struct Note {
-    pub(crate) text: String,
-    pub(crate) label: &'static str,
+pub struct Note {
+    /// The text before the link.
+    pub text: String,
+    /// The text of the link.
+    pub label: &'static str,
     /// None if the URL of the pages is unknown.
-    pub(crate) url: Option<String>,
+    pub url: Option<String>,
 }
 
 /// An item, and what has happened to it.
 #[derive(Default)]
-pub(crate) struct Entry {
-    pub(crate) title: String,
-    pub(crate) description: String,
+pub struct Entry {
+    /// What people call the item.
+    pub title: String,
+    /// What has happened to it.
+    pub description: String,
     /// Names and values of the item's short fields. Only a mail has them.
-    pub(crate) fields: Vec<(String, String)>,
-    /// The sentences that say whether the price of a tracked product is good.
-    pub(crate) verdict: Option<String>,
-    pub(crate) site: String,
-    /// The URL of the item, as the shop or another program has given it.
-    pub(crate) url: String,
-    /// Whether the item is no offer, so that its URL leads to no shop.
-    pub(crate) is_record: bool,
+    pub fields: Vec<(String, String)>,
+    /// See [`Phrasing::remark`](crate::Phrasing::remark).
+    pub remark: Option<String>,
+    /// Where it comes from.
+    pub site: String,
+    /// The URL of the item, as its source has given it.
+    pub url: String,
+    /// Whether the item is a plain record, so that its URL is called a source, and no shop.
+    pub is_record: bool,
     /// The URL of the item's page in Symphony.
-    pub(crate) page: Option<String>,
+    pub page: Option<String>,
 }
 
 impl Draft {
@@ -59,7 +67,7 @@ impl Draft {
     }
 
     /// Returns the mail and the message about a problem.
-    pub(crate) fn into_notice(self) -> Notice {
+    pub fn into_notice(self) -> Notice {
         let mut lines: Vec<_> =
             self.paragraphs.iter().map(|text| MessageLine { text: text.clone(), url: None }).collect();
         lines.extend(self.entries.iter().map(Entry::line));
@@ -82,8 +90,8 @@ impl Draft {
         match self.entries.as_slice() {
             // The title of the message names a single item, so its line does not repeat the name.
             [entry] if unlisted == 0 => {
-                let text = format!("{} ({}){}", entry.description, entry.site, entry.appended_verdict());
-                let title = if entry.verdict.is_some() { self.subject } else { entry.title.clone() };
+                let text = format!("{} ({}){}", entry.description, entry.site, entry.appended_remark());
+                let title = if entry.remark.is_some() { self.subject } else { entry.title.clone() };
                 Message { title, lines: vec![MessageLine { text, ..entry.line() }], unlisted, page }
             }
             entries => {
@@ -99,7 +107,7 @@ impl Draft {
         // Writing to a string cannot fail.
         for entry in &self.entries {
             let _ = writeln!(text, "{}: {}", entry.title, entry.description);
-            text.extend(entry.verdict.as_ref().map(|verdict| format!("  {verdict}\n")));
+            text.extend(entry.remark.as_ref().map(|remark| format!("  {remark}\n")));
             text.extend(entry.fields.iter().map(|(name, value)| format!("  {name}: {value}\n")));
             let label = if entry.is_record { "Source:" } else { "Shop:" };
             text.extend(entry.web_url().map(|url| format!("  {label:<8} {url}\n")));
@@ -152,12 +160,12 @@ impl Entry {
     fn line(&self) -> MessageLine {
         // An item without a URL, such as the row of a table, links to its page in Symphony.
         let url = self.web_url().map(String::from).or_else(|| self.page.clone());
-        let text = format!("{}: {} ({}){}", self.title, self.description, self.site, self.appended_verdict());
+        let text = format!("{}: {} ({}){}", self.title, self.description, self.site, self.appended_remark());
         MessageLine { text, url }
     }
 
-    fn appended_verdict(&self) -> String {
-        self.verdict.as_ref().map(|verdict| format!(". {verdict}")).unwrap_or_default()
+    fn appended_remark(&self) -> String {
+        self.remark.as_ref().map(|remark| format!(". {remark}")).unwrap_or_default()
     }
 
     /// Returns the entry as a row of the table in the HTML.
@@ -170,7 +178,7 @@ impl Entry {
                 }
                 td style=(CELL) {
                     b { (self.description) }
-                    @if let Some(verdict) = &self.verdict { div { (verdict) } }
+                    @if let Some(remark) = &self.remark { div { (remark) } }
                     @for (name, value) in &self.fields { div { span style=(MUTED) { (name) } " " (value) } }
                 }
             }

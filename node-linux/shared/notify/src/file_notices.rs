@@ -38,7 +38,7 @@ mod tests {
     #[test]
     fn the_shared_mail_has_the_count_the_first_paths_and_a_link() {
         let files = NewFiles { count: 7, first_paths: vec!["/a.jpg".into(), "/b.jpg".into()] };
-        let (mail, _) = Notices::new("https://a.example").new_files(&files);
+        let (mail, _) = Notices::new("https://a.example", std::sync::Arc::new(crate::PlainPhrasing)).new_files(&files);
         assert_eq!(mail.subject, "7 new files");
         for text in ["/a.jpg", "/b.jpg", "5 more files", "https://a.example/app/files"] {
             assert!(mail.body.contains(text), "{text}: {}", mail.body);

@@ -3,8 +3,7 @@
 //! - `notices`: the wording of alerts, summaries and problems of sites. `line` describes one change, and `draft` lays a
 //!   notice out. `file_notices`, `silence_notices`, `wording`: the mails about files, silences, links and leaders.
 //!   `text`: helpers.
-//! - Only for prices: `product_notices` and `list_notices` word the problems of tracked products and price lists, `verdict`
-//!   says whether a price is good, and `line::offers` describes offers.
+//! - `list_notices`, `limit_notices`: the problems of tables and of limits. `phrasing`: where an application adds its words.
 //! - `webhook`: posts a row of the outbox. `receiver` and `refusal` read the response.
 //! - `services`: the request of each notification service, in a file of its name. `escape` keeps a shop's words as text.
 //! - `mail`: the mailer of an account, with its tokens. `preferences`: the mail server, the time zone and the base of
@@ -22,15 +21,14 @@ mod line;
 mod list_notices;
 mod mail;
 mod notices;
+mod phrasing;
 pub mod preferences;
-mod product_notices;
 mod receiver;
 mod refusal;
 pub mod sample;
 pub mod services;
 mod silence_notices;
 mod text;
-mod verdict;
 pub mod webhook;
 pub mod wording;
 
@@ -38,14 +36,14 @@ use symphony_config::Config;
 use symphony_model::alert::Rule;
 
 pub use self::{
+    draft::{Draft, Entry, Note},
     limit_notices::{describe_muted_limit, muted_limit_remedy},
-    line::Line,
+    line::{Line, VALUE_LEN_MAX},
     list_notices::{describe_list_state, list_page},
     mail::MailAccount,
-    notices::Notices,
-    product_notices::product_page,
-    text::{describe_pages, encoded, many},
-    verdict::{VerdictsById, verdict_label, verdict_reasons},
+    notices::{LISTED_MAX, Notices},
+    phrasing::{Phrasing, PlainPhrasing},
+    text::{describe_pages, encoded, format_money, many, short_line},
 };
 
 /// Returns the rules of `[[alerts]]`.

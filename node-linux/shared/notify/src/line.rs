@@ -1,17 +1,9 @@
-//! A change in one line, such as "Cellar: temperature 28 → 31.5 (above 30)" or "Oak table: €249 → €199, −20 %".
+//! A change in one line, such as "Cellar: temperature 28 → 31.5 (above 30)".
 //!
-//! This file has the words for any item. Its submodules have the rest:
-//!
-//! - `offers`: the words for a price, the stock and the offers of rivals.
-//! - `doubts`: the warnings of the code that reads pages and price lists.
-//! - `ranking`: the order of the lines in a mail.
-//!
-//! An *offer* is an item that a shop sells, with a price or a stock. A *record* is any other item, such as a sensor's
-//! reading.
+//! This file has the words for any record. An application adds its own by a [`Phrasing`]. `doubts` has the warnings of the code
+//! that reads pages and tables.
 
 mod doubts;
-pub(crate) mod offers;
-pub(crate) mod ranking;
 
 use std::{collections::BTreeMap, fmt};
 
@@ -22,39 +14,44 @@ use symphony_model::{
     item::{self, Money},
 };
 
-use crate::text::{format_money, short_line};
+use crate::{
+    Phrasing,
+    text::{format_money, short_line},
+};
 
-/// Longest title, and longest value of a field, in characters.
+/// Longest title, in characters.
 const TITLE_LEN_MAX: usize = 80;
-const VALUE_LEN_MAX: usize = 40;
+/// Longest value of a field, in characters.
+pub const VALUE_LEN_MAX: usize = 40;
 
 /// Number of parts beyond which further changed fields are only counted. A part is a phrase of a description, such as
 /// "temperature 28 → 31.5". A line also names at most this many crossed limits, amounts and doubts.
 const PARTS_MAX: usize = 4;
 
 /// A change in words.
-#[derive(Debug)]
 pub struct Line<'a> {
-    pub(crate) change: &'a Change,
+    /// The change.
+    pub change: &'a Change,
     /// The receiver of the alert, with the limits that its rules have set.
-    recipients: &'a Recipients,
+    pub recipients: &'a Recipients,
+    phrasing: &'a dyn Phrasing,
 }
 
 impl<'a> Line<'a> {
     /// Returns the line of a change, for the rules of these recipients.
-    pub fn new(change: &'a Change, recipients: &'a Recipients) -> Self {
-        Self { change, recipients }
+    pub fn new(change: &'a Change, recipients: &'a Recipients, phrasing: &'a dyn Phrasing) -> Self {
+        Self { change, recipients, phrasing }
     }
 
     /// Returns the title of the item, or else its URL or its id.
-    pub(crate) fn title(&self) -> String {
+    pub fn title(&self) -> String {
         let ChangedValues { title, url, .. } = &self.change.values;
         short_line(item::label(title, url, &self.change.item_id), TITLE_LEN_MAX)
     }
 
     /// Returns what has happened to the item, the most important part first.
     pub fn description(&self) -> String {
-        let mut parts = if self.change.values.is_of_offer() { offers::first_parts(self) } else { self.first_parts() };
+        let mut parts = self.phrasing.first_parts(self).unwrap_or_else(|| self.first_parts());
 
         match self.change.kind {
             ChangeKind::Gone => {}
@@ -94,7 +91,7 @@ impl<'a> Line<'a> {
     }
 
     /// Returns the amounts of money in a new item, such as "discount €5, total €120".
-    fn amounts(&self) -> Option<String> {
+    pub fn amounts(&self) -> Option<String> {
         let fields = self.change.values.fields.iter();
         let money_fields = fields.filter(|(_, field)| field.new.as_ref().and_then(Money::of).is_some());
         let amounts: Vec<_> = money_fields.map(|(name, field)| describe_field(name, field.new.as_ref())).collect();
@@ -163,7 +160,9 @@ impl<'a> Line<'a> {
         // The title often comes from a field, such as `name`. "renamed from …" covers that field.
         let is_title = values.old_title.is_some() && field.old.and_then(Value::as_str) == values.old_title.as_deref();
 
-        is_title || offers::mentions(values, path, field) || self.crossed_limits().any(|limit| limit.field == path)
+        is_title
+            || self.phrasing.mentions(values, path, field)
+            || self.crossed_limits().any(|limit| limit.field == path)
     }
 }
 
@@ -226,31 +225,6 @@ pub(super) mod tests {
         Change { id: 1, kind, item_id: "a 1".into(), site: "shop".into(), at_ms: 1, stored_at_ms: 1, values }
     }
 
-    pub(crate) fn offer(price: &str, stock: u8) -> Value {
-        json!({"price": price.parse::<Money>().unwrap(), "stock": stock})
-    }
-
-    #[test]
-    fn a_line_describes_its_change() {
-        use ChangeKind::{Back, Changed, Gone, New};
-        for (kind, old, new, description) in [
-            (Changed, offer("€249.00", 1), offer("€199.00", 1), "€249 → €199, −20 %"),
-            (Changed, offer("€249", 1), offer("199.90 CHF", 1), "€249 → 199.90 CHF"),
-            (Changed, offer("€5", 0), offer("€5", 2), "back in stock, €5"),
-            (Changed, offer("€5", 2), offer("€5", 0), "out of stock"),
-            (Changed, offer("€5", 2), offer("€5", 1), "stock 2 → 1"),
-            (Changed, json!({"tags": ["a", "b\nc"]}), json!({}), "tags a / b c → none"),
-            (New, json!({}), offer("€5", 0), "new, €5, out of stock"),
-            (Gone, offer("€5", 1), offer("€5", 1), "gone, last at €5"),
-            (Back, offer("€5", 1), offer("€5", 1), "back on offer, €5"),
-        ] {
-            assert_eq!(
-                Line::new(&change(kind, "Oak table", old, new), &Recipients::default()).to_string(),
-                format!("Oak table: {description}")
-            );
-        }
-    }
-
     #[test]
     fn a_record_is_described_by_its_own_fields_and_the_limits_that_it_crosses() {
         use ChangeKind::{Back, Changed, New};
@@ -274,7 +248,10 @@ pub(super) mod tests {
                 "room.heat 1.5 → 31.5 (above 30), a 1.5 → 31.5, b 1.5 → 31.5, and 2 more fields",
             ),
         ] {
-            assert_eq!(Line::new(&change(kind, "Record", old, new), &recipients).description(), description);
+            assert_eq!(
+                Line::new(&change(kind, "Record", old, new), &recipients, &crate::PlainPhrasing).description(),
+                description
+            );
         }
     }
 }

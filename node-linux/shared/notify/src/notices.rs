@@ -1,12 +1,15 @@
 //! The wording of alerts, summaries and mails about sites.
 //!
 //! Each change becomes a [`Line`], the lines become a [`Draft`], and the draft becomes a mail or a message. A webhook gets
-//! JSON instead. Only tracked products have verdicts, so the functions of `verdict` return nothing for a record.
+//! JSON instead.
+
+use std::sync::Arc;
 
 use serde_json::json;
 use symphony_model::{
     alert::{Alert, Envelope, Notice, Recipients},
     change::{ChangeKind, ChangeSummary},
+    item::Item,
     records::MailText,
     run::RunResult,
     text::with_separators,
@@ -14,15 +17,15 @@ use symphony_model::{
 use symphony_store::{Bundle, RunSummary};
 
 use crate::{
+    Phrasing,
     draft::{Draft, Entry, Note},
     escape,
-    line::{Line, ranking},
+    line::Line,
     text::{encoded, many, short_line},
-    verdict::{self, VerdictsById},
 };
 
 /// Most changes that a mail lists. Some mail programs cut a mail after 100 KB.
-pub(crate) const LISTED_MAX: usize = 100;
+pub const LISTED_MAX: usize = 100;
 
 /// Most changes of a mail that show the fields of their items, for the same reason.
 const WITH_FIELDS_MAX: usize = 20;
@@ -43,24 +46,16 @@ const FINDINGS_MAX: usize = 10;
 pub(crate) const FINDING_LEN_MAX: usize = 1000;
 
 /// Writes the texts for the rows of the outbox.
-#[derive(Debug)]
 pub struct Notices {
     /// Base URL of the pages; empty if it is not known.
     pages: String,
-    /// Empty unless the alerts are about tracked products.
-    verdicts: VerdictsById,
+    phrasing: Arc<dyn Phrasing>,
 }
 
 impl Notices {
     /// Returns a writer whose links lead to the pages at this base URL.
-    pub fn new(pages: &str) -> Self {
-        Self { pages: pages.trim_end_matches('/').to_owned(), verdicts: VerdictsById::new() }
-    }
-
-    /// Lets mails and messages about these changes begin with their verdicts.
-    #[must_use]
-    pub fn with_verdicts(self, verdicts: VerdictsById) -> Self {
-        Self { verdicts, ..self }
+    pub fn new(pages: &str, phrasing: Arc<dyn Phrasing>) -> Self {
+        Self { pages: pages.trim_end_matches('/').to_owned(), phrasing }
     }
 
     /// Returns the mail, or the request to a webhook or a service, with the alerts for these recipients.
@@ -81,12 +76,11 @@ impl Notices {
         }
     }
 
-    /// Returns the mail about the changes of a run. The site of a tracked product has a generated name, so the mail names
-    /// its `shop` instead.
-    pub fn run_summary(&self, summary: &RunSummary, shop: Option<&str>) -> (MailText, Envelope) {
+    /// Returns the mail about the changes of a run. A managed site has a generated name, so the mail names its `label` instead.
+    pub fn run_summary(&self, summary: &RunSummary, label: Option<&str>) -> (MailText, Envelope) {
         let RunSummary { site, result, changes, .. } = summary;
-        let name = shop.unwrap_or(site);
-        let changes_page = match shop {
+        let name = label.unwrap_or(site);
+        let changes_page = match label {
             Some(_) => "/app/changes".to_owned(),
             None => format!("/app/changes?site={}", encoded(site)),
         };
@@ -135,6 +129,34 @@ impl Notices {
         draft.into_notice()
     }
 
+    /// Returns the notice about the items of start pages, and the watched items, that a run could not read, although their site works.
+    pub fn unread_items(&self, site: &str, items: &[&Item], result: &RunResult) -> Notice {
+        let entry = |item: &&Item| Entry {
+            title: short_line(if item.title.trim().is_empty() { &item.url } else { &item.title }, 80),
+            description: "its page fails, or no longer shows it".to_owned(),
+            site: site.to_owned(),
+            url: item.url.clone(),
+            page: self.item_page(&item.id),
+            ..Entry::default()
+        };
+        let entries: Vec<_> = items.iter().take(LISTED_MAX).map(entry).collect();
+        let what = match entries.as_slice() {
+            [entry] => entry.title.clone(),
+            _ => many(items.len() as u64, "tracked product"),
+        };
+        let findings = result.findings.iter().take(3).map(|finding| short_line(&finding.text, FINDING_LEN_MAX));
+        let intro = format!("The rest of {site} works. Until this is repaired, no alert tells of a new price.");
+        let draft = Draft {
+            subject: format!("{what} can no longer be read ({site})"),
+            paragraphs: [intro].into_iter().chain(findings).collect(),
+            entries,
+            notes: vec![Note { text: String::new(), label: "Sites", url: self.link("/app/sites") }],
+            reason: "Symphony sends this once for a product that has a watch, or whose address you have added."
+                .to_owned(),
+        };
+        draft.into_notice()
+    }
+
     /// Returns a draft that lists up to `listed_max` changes, the most important first. `changes_page` is the path of the
     /// page that shows all of them.
     fn draft_changes(
@@ -144,19 +166,19 @@ impl Notices {
         listed_max: usize,
         changes_page: &str,
     ) -> Draft {
-        let mut lines: Vec<_> = changes.first.iter().map(|change| Line::new(change, recipients)).collect();
-        // Without prices and stock, the order is: back, gone, new, changed.
-        ranking::sort(&mut lines, &self.verdicts);
+        let mut lines: Vec<_> =
+            changes.first.iter().map(|change| Line::new(change, recipients, &*self.phrasing)).collect();
+        self.phrasing.sort(&mut lines);
         lines.truncate(listed_max);
 
-        let verdict_subject = lines.first().and_then(|line| verdict::subject(line, &self.verdicts));
-        let begins_with_verdict = verdict_subject.is_some();
-        let first_line = verdict_subject.or_else(|| lines.first().map(Line::to_string));
+        let own_subject = lines.first().and_then(|line| self.phrasing.subject(line));
+        let has_own_subject = own_subject.is_some();
+        let first_line = own_subject.or_else(|| lines.first().map(Line::to_string));
 
         let total = changes.total();
         let subject = match first_line {
             Some(first_line) if total == 1 => first_line,
-            Some(first_line) if begins_with_verdict || !is_all_new(changes) => {
+            Some(first_line) if has_own_subject || !is_all_new(changes) => {
                 format!("{}, and {}", short_line(&first_line, SUBJECT_LINE_LEN_MAX), many(total - 1, "more change"))
             }
             // Among items that are all new, the first is no more important than the others.
@@ -170,7 +192,7 @@ impl Notices {
         }
         let mut draft = Draft { subject, entries, ..Draft::default() };
         if total > 1 {
-            if !begins_with_verdict {
+            if !has_own_subject {
                 draft.paragraphs.push(format!("{}: {}.", many(total, "change"), counts_by_kind(changes)));
             }
 
@@ -188,17 +210,17 @@ impl Notices {
             title: line.title(),
             description: line.description(),
             fields: Vec::new(),
-            verdict: verdict::explanation(change, &self.verdicts),
+            remark: self.phrasing.remark(change),
             site: change.site.clone(),
             url: change.values.url.clone(),
-            is_record: !change.values.is_of_offer(),
+            is_record: self.phrasing.first_parts(line).is_none(),
             page: self.item_page(&change.item_id),
         }
     }
 
     /// Returns the request to a webhook. Its JSON has each alert as data and as a line of text.
     fn webhook_request(&self, recipients: &Recipients, alerts: &[Alert]) -> (MailText, Envelope) {
-        let line = |alert: &Alert| escape::text(&Line::new(&alert.change, recipients).to_string());
+        let line = |alert: &Alert| escape::text(&Line::new(&alert.change, recipients, &*self.phrasing).to_string());
         let lines: Vec<_> = alerts.iter().map(line).collect();
         let entries = alerts.iter().zip(&lines).map(|(Alert { events, change }, line)| {
             json!({"events": events, "text": line, "page": self.item_page(&change.item_id), "change": change})
@@ -215,23 +237,23 @@ impl Notices {
     }
 
     /// Returns the URL of an item's page; none if the base URL is not known.
-    pub(crate) fn item_page(&self, id: &str) -> Option<String> {
+    pub fn item_page(&self, id: &str) -> Option<String> {
         self.link(&format!("/app/items/{}", encoded(id)))
     }
 
     /// Returns the URL of the page with this path; none if the base URL is not known.
-    pub(crate) fn link(&self, path: &str) -> Option<String> {
+    pub fn link(&self, path: &str) -> Option<String> {
         (!self.pages.is_empty()).then(|| format!("{}{path}", self.pages))
     }
 }
 
-/// Returns the title of a message with several changes, such as "3 changes: Cellar, and more". A subject that begins
-/// with a verdict, or that counts new items, serves as the title too.
+/// Returns the title of a message with several changes, such as "3 changes: Cellar, and more". A subject of the
+/// application, or one that counts new items, serves as the title too.
 ///
-/// For a single change without a verdict, [`Draft::into_message`] ignores this title, and takes that of the item.
+/// For a single change without a remark, [`Draft::into_message`] ignores this title, and takes that of the item.
 fn message_title(draft: &Draft, changes: &ChangeSummary) -> String {
     match draft.entries.first() {
-        Some(first) if first.verdict.is_none() && !is_all_new(changes) => {
+        Some(first) if first.remark.is_none() && !is_all_new(changes) => {
             format!("{}: {}, and more", many(changes.total(), "change"), first.title)
         }
         _ => draft.subject.clone(),
@@ -244,7 +266,7 @@ pub(crate) fn reason_for_alerts(recipients: &Recipients) -> String {
     names.sort_unstable_by_key(|name| (name.is_empty(), *name));
 
     let source = |name: &&String| match name.as_str() {
-        // A watch and the alert of a tracked product are rules without a name.
+        // A watch, and a rule that a managed site owns, have no name.
         "" => "an alert on the product's page, where you can change or remove it".to_owned(),
         name => format!("the rule \"{name}\""),
     };
@@ -267,32 +289,25 @@ fn counts_by_kind(changes: &ChangeSummary) -> String {
 
 #[cfg(test)]
 mod tests {
-    use symphony_model::{
-        alert::{Destination, Message},
-        change::Change,
-    };
-
     use super::*;
-    use crate::{
-        line::tests::{change, offer},
-        verdict::tests::verdict,
-    };
+    use crate::line::tests::change;
 
     fn mail(changes: ChangeSummary) -> (MailText, String) {
         let recipients = Recipients { rule: "tables".into(), ..Recipients::default() };
-        let (text, envelope) = Notices::new("http://pages/").alerts(&recipients, Bundle::Mail(changes));
+        let (text, envelope) =
+            Notices::new("http://pages/", Arc::new(crate::PlainPhrasing)).alerts(&recipients, Bundle::Mail(changes));
         (text, envelope.html.unwrap())
     }
 
     #[test]
     fn text_and_html_link_to_the_shop_and_to_the_page_and_obey_no_markup() {
-        let mut fall = change(ChangeKind::Changed, "<b>Oak</b>", offer("€249", 1), offer("€199", 1));
+        let mut fall = change(ChangeKind::Changed, "<b>Oak</b>", json!({"rating": 4}), json!({"rating": 5}));
         let (text, html) = mail(ChangeSummary {
             counts: [(fall.kind, 1)].into(),
             first: vec![fall.clone()],
             ..ChangeSummary::default()
         });
-        assert_eq!(text.subject, "<b>Oak</b>: €249 → €199, −20 %");
+        assert_eq!(text.subject, "<b>Oak</b>: rating 4 → 5");
         for link in ["https://shop.example/oak", "http://pages/app/items/a%201"] {
             assert!(text.body.contains(link) && html.contains(&format!("href=\"{link}\"")), "{link}");
         }
@@ -306,36 +321,8 @@ mod tests {
     }
 
     #[test]
-    fn mail_and_phone_lead_with_the_best_news() {
-        let moves = [
-            ("Raised", "€900", "€379"),
-            ("Small", "€329", "€325"),
-            ("Sale", "€400", "€299"),
-            ("Wanted", "€281", "€279"),
-        ];
-        let fall =
-            |(id, (title, old, new))| Change { id, ..change(ChangeKind::Changed, title, offer(old, 1), offer(new, 1)) };
-        let bundle = || Bundle::Mail((0..).zip(moves).map(fall).collect());
-        let verdicts = (0..).zip(moves).map(|(id, (.., price))| (id, verdict(price, 0))).collect();
-        let notices = Notices::new("").with_verdicts(verdicts);
-
-        let (mail, _) = notices.alerts(&Recipients::default(), bundle());
-        assert_eq!(mail.subject, "Target reached: Wanted €279, usually €329, and 3 more changes");
-        let titles: Vec<_> =
-            mail.body.lines().filter(|line| line.contains('→')).filter_map(|it| it.split(':').next()).collect();
-        assert_eq!(titles, ["Wanted", "Sale", "Small", "Raised"]);
-        assert!(mail.body.contains("your target of €280") && mail.body.contains("15 % above the usual €329"));
-
-        let phone =
-            Recipients { destination: Destination::parse("ntfy://topic").unwrap().pop(), ..Recipients::default() };
-        let message: Message = serde_json::from_str(&notices.alerts(&phone, bundle()).0.body).unwrap();
-        assert_eq!(message.title, mail.subject);
-        assert!(message.lines[0].text.contains("your target of €280"));
-    }
-
-    #[test]
     fn a_mail_about_many_changes_counts_all_and_stays_small() {
-        let new = change(ChangeKind::New, &"Oak ".repeat(500), json!({}), offer("€5", 1));
+        let new = change(ChangeKind::New, &"Oak ".repeat(500), json!({}), json!({"rating": 5}));
         let (text, html) = mail(ChangeSummary {
             counts: [(new.kind, 100_000)].into(),
             first: vec![new; 500],

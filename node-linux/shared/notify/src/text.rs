@@ -28,7 +28,7 @@ pub fn encoded(text: &str) -> String {
 }
 
 /// Returns an amount of money, such as "€19.90". A whole amount has no decimal places: "€20".
-pub(crate) fn format_money(money: &Money) -> String {
+pub fn format_money(money: &Money) -> String {
     let amount = match money.amount.split_once('.') {
         Some((whole, cents)) if cents.bytes().all(|digit| digit == b'0') => whole,
         _ => money.amount.as_str(),
@@ -38,7 +38,7 @@ pub(crate) fn format_money(money: &Money) -> String {
 }
 
 /// Returns the start of a text, in one line.
-pub(crate) fn short_line(text: &str, len_max: usize) -> String {
+pub fn short_line(text: &str, len_max: usize) -> String {
     let words = text.split(|char: char| char.is_whitespace() || char.is_control()).filter(|word| !word.is_empty());
     let chars = words.flat_map(|word| [' '].into_iter().chain(word.chars())).skip(1);
     shorten(&chars.take(len_max.saturating_add(1)).collect::<String>(), len_max)

@@ -4,6 +4,7 @@
 //! batches.
 
 mod body;
+pub mod cells;
 mod format;
 mod history;
 mod item_columns;
@@ -29,8 +30,8 @@ use symphony_store::Store;
 use time::OffsetDateTime;
 use tokio::{sync::Semaphore, time::timeout};
 
-pub use self::format::ExportFormat;
-use self::lists::{ChangeSelection, FileSelection, List, SiteSelection};
+use self::lists::{ChangeSelection, FileSelection, SiteSelection};
+pub use self::{body::Output, format::ExportFormat, lists::List};
 use crate::{access::disclosure::Reader, problem::read_failed};
 
 /// Exports that a process writes at once. Each has a thread, and some megabytes of memory.

@@ -7,6 +7,7 @@ use symphony_config::{Config, list_link, page_url};
 use symphony_feed::Scope;
 use symphony_model::feed::{FeedSettings, link::LinkValidators};
 use symphony_notify::describe_pages;
+use symphony_prices_feed::PriceLists;
 use symphony_scraper::preview::may_get_secrets;
 use url::Url;
 
@@ -54,7 +55,7 @@ pub(super) fn by_content(options: &PreviewOptions, config: &Config) -> Option<Ex
     if !symphony_feed::is_list("", content.get(..HEAD_SIZE).unwrap_or(content)) {
         return None;
     }
-    let (report, _) = symphony_feed::check(content.clone(), settings, Scope::Whole);
+    let (report, _) = symphony_feed::check(&PriceLists, content.clone(), settings, Scope::Whole);
     let is_markup = content.trim_ascii_start().starts_with(b"<");
     // A table whose columns are not known gets the advice of a list. Other XML may list the pages of a site.
     let is_table = report.first_rows.iter().filter(|row| row.cells.len() > 1).count() > 1 && !is_markup;

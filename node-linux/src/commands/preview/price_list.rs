@@ -12,9 +12,9 @@ use bytes::Bytes;
 use symphony_adapters::direction::escape_marks;
 use symphony_config::{Config, PathPattern};
 use symphony_feed::{CheckedList, Scope};
-use symphony_model::lists::ListReport;
-use symphony_model::{feed::FeedSettings, text::fold};
+use symphony_model::{feed::FeedSettings, lists::ListReport, text::fold};
 use symphony_notify::many;
+use symphony_prices_feed::PriceLists;
 
 use super::PreviewOptions;
 use crate::{
@@ -65,7 +65,7 @@ pub(super) fn show(
     options: &PreviewOptions,
     feeds: &[FeedSettings],
 ) -> ExitCode {
-    let (report, list) = symphony_feed::check(content, settings, Scope::Whole);
+    let (report, list) = symphony_feed::check(&PriceLists, content, settings, Scope::Whole);
     let printed = match list {
         Some(list) if options.json => print_items(list),
         None if options.json => ExitCode::SUCCESS,

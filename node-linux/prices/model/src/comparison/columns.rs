@@ -5,9 +5,8 @@ use std::{
     sync::Arc,
 };
 
-use symphony_model::listing::sources::{SourceRole, Sources};
-
 use super::{ComparisonSelection, Grouping, SOURCES_MAX};
+use crate::sources::{SourceRole, Sources};
 
 /// The columns of a valid selection.
 #[derive(Debug)]

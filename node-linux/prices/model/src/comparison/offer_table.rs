@@ -8,18 +8,15 @@
 
 use std::collections::{HashMap, HashSet};
 
-use symphony_model::{
-    change::{
-        Candidate,
-        product::{Marks, Matching},
-    },
-    stock::Stock,
-    text::fnv,
-};
+use symphony_model::{stock::Stock, text::fnv};
 
 use super::{
     columns::Columns,
     quotes::{self, Bid, Quote},
+};
+use crate::{
+    matching::{Marks, Matching},
+    offers::Candidate,
 };
 
 /// What a comparison is sorted by: a number from the gap, and then the product. The lowest position comes first.

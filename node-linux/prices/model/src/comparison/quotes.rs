@@ -1,8 +1,9 @@
 //! Decides which offer of a product is the cheapest, and which two are compared.
 
-use symphony_model::{listing::sources::SourceRole, stock::Stock, text::fnv};
+use symphony_model::{stock::Stock, text::fnv};
 
 use super::columns::Columns;
+use crate::sources::SourceRole;
 
 /// What a comparison needs of an offer.
 ///

@@ -6,7 +6,7 @@
 //!   watches.
 //! - The *cause* is the stored change of an item that has made the offer move.
 //! - An alert is *for people* unless it goes to a webhook. People get fewer falls: ignored, misread and briefly doubted
-//!   prices are left out (see `exclusion`), and the [`Verdict`] decides whether a price is a deal.
+//!   prices are left out (see `exclusion`), and the [`PriceVerdict`] decides whether a price is a deal.
 //!
 //! The offer can move although its item has not changed. For example, a shirt without a chosen variant costs €40 in
 //! size S and €50 in size M, and S sells out:
@@ -18,10 +18,11 @@
 //!    → €50" for the alert to show. It is stored only with the alert.
 
 use symphony_model::{
-    alert::{Event, Limit, OfferMove, PriceMove, Rule, Scope},
+    alert::{Event, Limit, Rule, Scope},
     change::{Change, ChangeKind, ChangedValues},
     item::Money,
-    run::product::{ProblemCause, titles::is_same_title},
+    price::{PriceStep, StepKind},
+    run::product::ProblemCause,
     stock::Stock,
     update::Raised,
 };
@@ -30,11 +31,12 @@ use super::{
     check_log::{Effect, LoggedCheck, split_after},
     facts::Check,
     history::EarlierPrices,
-    offer::{ProductOffer, is_about_other_offer},
+    offer::{self, ProductOffer, is_about_other_offer},
     product::Product,
-    step::{PriceStep, StepKind},
-    verdict::Verdict,
+    verdict::PriceVerdict,
 };
+use crate::alerts::{OfferMove, PriceMove, change_of, finish, is_about_one_variant, price_rule};
+use crate::identity::titles::is_same_title;
 
 impl Product {
     /// Removes the events of price and stock that the rule of the product `name` has raised for variants other than the
@@ -45,11 +47,9 @@ impl Product {
         let is_other =
             |change: &Change| change.item_id != *variant && !is_same_title(&self.summary.title, &change.values.title);
 
-        // An alert has the product's name in `variant_of` if its rule follows the whole product, and has raised an
-        // event that is about one variant.
-        for alert in alerts.iter_mut().filter(|alert| alert.offer.variant_of.as_deref() == Some(name)) {
-            if changes.iter().find(|change| change.id == alert.change_id).is_some_and(is_other) {
-                alert.events.retain(|event| !Event::PER_VARIANT.contains(event));
+        for alert in alerts.iter_mut().filter(|alert| is_about_one_variant(alert)) {
+            if change_of(alert, changes).is_some_and(|change| change.site == name && is_other(change)) {
+                alert.events.retain(|event| !price_rule::PER_VARIANT.contains(event));
             }
         }
         alerts.retain(|alert| !alert.events.is_empty());
@@ -125,7 +125,7 @@ impl Product {
 
         // For people, the ignored, misread and briefly doubted prices are left out, and the verdict decides which falls
         // matter. A webhook gets the plain moves.
-        let step = PriceStep::new(Some(offer), cause.at_ms);
+        let step = offer::step(Some(offer), cause.at_ms);
         let is_for_people = rule.is_for_people();
         let earlier = if is_for_people { self.history.counted_before(&step) } else { self.history.all_before(&step) };
         let mut moved = self.move_to(offer, &earlier, cause);
@@ -164,7 +164,7 @@ impl Product {
         }
 
         let mut alert = raise(rule, offer_change.as_ref().unwrap_or(cause), events);
-        alert.offer.change = offer_change.map(Box::new);
+        alert.shown_change = offer_change.map(Box::new);
         Some(alert)
     }
 
@@ -174,7 +174,7 @@ impl Product {
     ///
     /// | event | decided here |
     /// |---|---|
-    /// | `target`, `any_fall`, `price_rose`, `back_in_stock` ([`Event::PER_PRODUCT`]) | always |
+    /// | `target`, `any_fall`, `price_rose`, `back_in_stock` ([`price_rule::PER_PRODUCT`]) | always |
     /// | `price_fell` | for people, or if the product continues in a new item |
     /// | `out_of_stock` | only if the product continues in a new item |
     ///
@@ -185,10 +185,10 @@ impl Product {
         // also decides `price_fell` and `out_of_stock`.
         let continues_product = self.summary.variant.is_some() || self.is_read_at_confirmed_address(check.result);
         let is_new_item = cause.kind == ChangeKind::New && continues_product;
-        let is_decided_here = |event: &Event| is_new_item || rule.decides_per_product(*event);
-        let is_raised = |event: &Event| rule.scope == Scope::Product && moved.raises(*event, rule);
+        let is_decided_here = |event: &Event| is_new_item || price_rule::decides_per_product(rule, *event);
+        let is_raised = |event: &Event| rule.scope == Scope::WholeSite && moved.raises(*event, rule);
 
-        let candidates = [Event::PriceFell, Event::OutOfStock].into_iter().chain(Event::PER_PRODUCT);
+        let candidates = [Event::PriceFell, Event::OutOfStock].into_iter().chain(price_rule::PER_PRODUCT);
         let mut events: Vec<_> = candidates.filter(is_decided_here).filter(is_raised).collect();
 
         // A used piece or a price for members that takes the place of the ordinary offer is no fall.
@@ -210,7 +210,7 @@ impl Product {
         events
     }
 
-    /// Lets the [`Verdict`] decide which falls of the move to the next `step` are events.
+    /// Lets the [`PriceVerdict`] decide which falls of the move to the next `step` are events.
     fn judge(&self, prices: PriceMove, step: &PriceStep, rule: &Rule, check: &Check<'_>) -> PriceMove {
         if self.history.would_ignore(step) {
             // An ignored price raises no event about prices.
@@ -231,7 +231,9 @@ impl Product {
         let seen_ms = 0;
         let told = self.baseline.told_deal.as_ref();
         let usual = recent.as_ref().map(|recent| &recent.usual);
-        prices.judged_by(told, usual, |price| Verdict::new(price, target.as_ref(), recent.as_ref(), seen_ms).is_deal())
+        prices.judged_by(told, usual, |price| {
+            PriceVerdict::new(price, target.as_ref(), recent.as_ref(), seen_ms).is_deal()
+        })
     }
 
     /// Returns whether the next `step` makes a product buyable that has shown no price, whatever its page says of the stock.
@@ -325,7 +327,9 @@ fn offer_change(
 /// | follows each variant, for a webhook | the same | the usual recipients: the webhook has not asked for them |
 /// | none: an empty rule stands in | the same | the usual recipients |
 fn raise(rule: &Rule, change: &Change, events: Vec<Event>) -> Raised {
-    let usual = Rule { scope: Scope::Product, ..Rule::default() };
-    let takes_alert = rule.scope == Scope::Product || (rule.scope == Scope::Variants && rule.is_for_people());
-    Raised::new(if takes_alert { rule } else { &usual }, change, events)
+    let usual = Rule { scope: Scope::WholeSite, ..Rule::default() };
+    let takes_alert = rule.scope == Scope::WholeSite || (rule.scope == Scope::OwnItems && rule.is_for_people());
+    let mut alert = Raised::new(if takes_alert { rule } else { &usual }, change, events);
+    finish(&mut alert, Some(&change.site));
+    alert
 }

@@ -9,9 +9,7 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use symphony_model::item::Money;
-
-use super::step::PriceStep;
+use symphony_model::{item::Money, price::PriceStep};
 
 /// A doubted price is passing if a trusted one replaces it within this time. That covers two weekly checks.
 const PASSING_WITHIN_MS: i64 = 15 * 24 * 3_600_000;

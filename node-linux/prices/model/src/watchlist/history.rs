@@ -6,15 +6,18 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
-use symphony_model::{alert::PriceMove, item::Money};
+use symphony_model::{
+    item::Money,
+    price::{PriceStep, StepKind},
+};
 
 use super::{
     check_log::{Effect, LoggedCheck},
     exclusion::{self, IgnoredPrice},
-    offer::ProductOffer,
+    offer::{self, ProductOffer},
     recent::{Gap, PriceRange, RecentPrices},
-    step::{PriceStep, StepKind},
 };
+use crate::alerts::PriceMove;
 
 /// Most steps that are kept. The oldest go first, but the lowest price stays.
 const STEPS_MAX: usize = 1000;
@@ -68,7 +71,7 @@ pub(super) struct EarlierPrices<'a> {
 impl History {
     /// Gives the offer after a check its effect. Without an offer, the product is gone.
     pub(super) fn apply(&mut self, offer: Option<&ProductOffer>, check: LoggedCheck) {
-        let step = PriceStep::new(offer, check.at_ms);
+        let step = offer::step(offer, check.at_ms);
         match check.effect {
             Effect::Nothing => return,
             Effect::Corrects => self.remove_misread(&step),

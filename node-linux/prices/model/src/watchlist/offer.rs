@@ -6,10 +6,12 @@ use serde::{Deserialize, Serialize};
 use symphony_model::{
     change::{Change, ChangeKind},
     item::{Doubt, Item, Money, Reason},
-    run::product::titles::words,
+    price::{PriceStep, StepKind},
     stock::{self, Stock},
 };
 use url::Url;
+
+use crate::identity::titles::words;
 
 /// Price and stock of one variant.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -145,4 +147,15 @@ fn is_word(text: &str) -> bool {
 /// Returns whether a price in doubt is read rightly, but is not that of a new piece for everybody.
 pub(super) fn is_about_other_offer(doubt: &Doubt) -> bool {
     matches!(doubt.reason, Reason::Used | Reason::Conditional)
+}
+
+/// Returns the step of an offer. Without one, the product is gone.
+pub(super) fn step(offer: Option<&ProductOffer>, at_ms: i64) -> PriceStep {
+    let kind = match offer {
+        Some(offer) if offer.is_sold_out => StepKind::SoldOut,
+        Some(_) => StepKind::Offered,
+        None => StepKind::Gone,
+    };
+    let price = offer.and_then(|offer| offer.price.clone());
+    PriceStep { at_ms, price, kind, is_doubted: offer.is_some_and(|offer| offer.is_doubted) }
 }

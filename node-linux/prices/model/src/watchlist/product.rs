@@ -6,9 +6,8 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use symphony_model::{
-    change::product,
     gtin,
-    health::{CheckOutcome, ProductChecks},
+    health::{CheckOutcome, SiteChecks},
     item::{Item, Money},
     run::product::{ExpectedProduct, Identity, ProblemCause, SettingsHashes},
 };
@@ -23,6 +22,7 @@ use super::{
     recent::RecentPrices,
     site::TrackedSite,
 };
+use crate::matching;
 
 /// A tracked product. Each field is a column.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
@@ -237,7 +237,7 @@ impl Product {
             summary.is_price_doubted = doubt.is_some();
             summary.is_other_offer = doubt.as_ref().is_some_and(is_about_other_offer);
             summary.gtin = gtin::from_item(item);
-            summary.mpn = product::mpn(item);
+            summary.mpn = matching::mpn(item);
         }
         let change = history.last_change();
         summary.old_price = change.map(|(price, _)| price.clone());
@@ -273,14 +273,14 @@ impl Product {
 
 impl ProductSummary {
     /// Returns the facts from which the product's health follows.
-    pub fn checks(&self) -> ProductChecks {
+    pub fn checks(&self) -> SiteChecks {
         let outcome = match &self.failing {
             Some(failing) if failing.is_gone => CheckOutcome::Gone,
             Some(_) => CheckOutcome::Failed,
             None if self.offer.is_none() => CheckOutcome::Unchecked,
             None => CheckOutcome::Found,
         };
-        ProductChecks { outcome, every_ms: self.every_ms }
+        SiteChecks { outcome, every_ms: self.every_ms }
     }
 
     pub(super) fn cause(&self) -> Option<ProblemCause> {

@@ -9,9 +9,10 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use symphony_model::item::Money;
-
-use super::step::{PriceStep, StepKind};
+use symphony_model::{
+    item::Money,
+    price::{PriceStep, StepKind},
+};
 
 /// The period from which the usual price is computed.
 const RECENT_MS: i64 = 90 * DAY_MS;

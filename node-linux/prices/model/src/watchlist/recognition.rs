@@ -19,6 +19,7 @@ use super::{
     site::TrackedSite,
     variant_label,
 };
+use crate::identity;
 
 impl Product {
     /// Returns the ids of the stored items that no longer belong to the product after a run.
@@ -60,9 +61,11 @@ impl Product {
     pub(super) fn recognise(&mut self, check: &Check<'_>) {
         let Some(result) = &check.result.product else { return };
         let is_verified = self.is_verified_by(check);
-        let seen = Identity::from_items(check.items);
+        let seen = identity::from_items(check.items);
         match &mut self.baseline.identity {
-            Some(known) if is_verified || known.matches(&seen) || known.shares_title(&seen) => known.follow(seen),
+            Some(known) if is_verified || identity::matches(known, &seen) || identity::shares_title(known, &seen) => {
+                identity::follow(known, seen);
+            }
             Some(_) => self.begin_successor(seen, result),
             None => self.baseline.identity = Some(seen),
         }

@@ -10,10 +10,10 @@
 use symphony_model::{
     gtin,
     item::{Item, Money},
-    run::product::titles::{is_jump, is_same_title, words},
 };
 
 use super::offer::named_in;
+use crate::identity::titles::{is_jump, is_same_title, words};
 
 /// The chosen variant, as it was last seen.
 pub(super) struct ChosenVariant<'a> {

@@ -6,11 +6,7 @@
 
 use std::collections::HashSet;
 
-use symphony_model::{
-    change::Change,
-    item::Item,
-    run::product::{Identity, ProblemCause},
-};
+use symphony_model::{change::Change, item::Item, run::product::ProblemCause};
 
 use super::{
     check_log::{CheckLog, Effect, LoggedCheck, split_after, split_into_checks},
@@ -19,6 +15,7 @@ use super::{
     product::Product,
     site::TrackedSite,
 };
+use crate::identity;
 
 impl Product {
     /// Returns the product of a site that may have been read before.
@@ -29,9 +26,9 @@ impl Product {
         product.derive_anew(facts);
 
         if !items.is_empty() {
-            product.baseline.identity = Some(Identity::from_items(items));
+            product.baseline.identity = Some(identity::from_items(items));
         } else if let Some(last) = changes.last().filter(|last| !last.values.retired) {
-            product.baseline.identity = Some(Identity::from_title(&last.values.title, &last.values.url));
+            product.baseline.identity = Some(identity::from_title(&last.values.title, &last.values.url));
             product.summary.title.clone_from(&last.values.title);
             product.summarize(ProductOffer::after(last), items);
         }

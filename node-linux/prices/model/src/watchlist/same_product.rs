@@ -15,6 +15,7 @@ use super::{
     offer::named_by,
     product::{Product, ProductBaseline, ProductSummary, Question},
 };
+use crate::identity;
 
 /// A title that comes and goes within this time is asked about once.
 const QUESTION_MEMORY_MS: i64 = 7 * 24 * 3_600_000;
@@ -27,7 +28,7 @@ impl Product {
         }
         match (&mut self.baseline.identity, self.baseline.other.clone()) {
             // The page may change again before the next check, so only what the user has seen is admitted.
-            (Some(known), Some(seen)) => known.follow(*seen),
+            (Some(known), Some(seen)) => identity::follow(known, *seen),
             // A product that release 0.2.2 has stored does not tell what was seen.
             (identity, _) => *identity = None,
         }
@@ -101,7 +102,7 @@ impl ProductBaseline {
     /// Returns the price and the titles of what the last check has found, if that may be the product on sale.
     fn possible_sale(&self) -> Option<(&Money, &BTreeSet<String>)> {
         let other = self.other.as_deref()?;
-        Some((self.identity.as_ref()?.possible_sale(other)?, &other.titles))
+        Some((identity::possible_sale(self.identity.as_ref()?, other)?, &other.titles))
     }
 }
 

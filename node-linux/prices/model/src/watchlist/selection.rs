@@ -4,17 +4,13 @@ use std::{borrow::Borrow, collections::HashMap};
 
 use schemars::JsonSchema;
 use serde::Deserialize;
-use symphony_model::{
-    change::product::{Marks, Matching, Numbers},
-    health::Health,
-    item::Money,
-    text::fold,
-};
+use symphony_model::{health::Health, item::Money, text::fold};
 
 use super::{
-    verdict::{Rating, Verdict},
+    verdict::{PriceVerdict, Rating},
     view::{OtherOffer, ProductView},
 };
+use crate::matching::{Marks, Matching, Numbers};
 
 /// A price is near its target up to this much above it, in hundredths of a percent.
 const NEAR_TARGET_BASIS_POINTS: i64 = 1000;
@@ -94,7 +90,7 @@ impl Show {
     pub fn has(self, product: &ProductView) -> bool {
         match self {
             Self::All => true,
-            Self::Deals => product.verdict.as_ref().is_some_and(Verdict::is_deal),
+            Self::Deals => product.verdict.as_ref().is_some_and(PriceVerdict::is_deal),
             Self::Near => product.above_target().is_some_and(|share| (1..=NEAR_TARGET_BASIS_POINTS).contains(&share)),
             Self::Problems => product.problem.is_some(),
         }

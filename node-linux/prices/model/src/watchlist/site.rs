@@ -5,9 +5,10 @@ use symphony_model::{
     definition::{Definition, Kind, SiteTable, State},
     page_url,
     run::product::SettingsHashes,
-    shop,
     text::fnv,
 };
+
+use crate::shop;
 
 /// The settings of a tracked product.
 #[derive(Clone, Debug, Default)]

@@ -19,14 +19,10 @@
 
 use std::collections::HashSet;
 
-use symphony_model::{
-    change::Change,
-    item::Item,
-    page_url,
-    run::{UnreadItem, product::titles::is_reworded},
-};
+use symphony_model::{change::Change, item::Item, page_url, run::UnreadItem};
 
 use super::site::TrackedSite;
+use crate::identity::titles::is_reworded;
 
 /// Returns the ids of the items that are not the product. `items` are those that are not gone, of which the last run has
 /// missed the `unread` ones.

@@ -13,12 +13,13 @@ use symphony_model::{
     item::{Item, Money},
     run::{
         RunResult,
-        product::{Identity, ProblemCause, ProductResult},
+        product::{ProblemCause, ProductResult},
     },
     update::Update,
 };
 
 use super::*;
+use crate::identity;
 
 const DAY_MS: i64 = 86_400_000;
 
@@ -46,7 +47,7 @@ struct Tracked {
 
 impl Tracked {
     fn with(rule: Rule) -> Self {
-        Self { rule: Rule { scope: Scope::Product, ..rule }, ..Self::default() }
+        Self { rule: Rule { scope: Scope::WholeSite, ..rule }, ..Self::default() }
     }
 
     fn with_target(target: &str) -> Self {
@@ -149,7 +150,7 @@ impl Tracked {
         };
         self.now_ms += DAY_MS;
         let alerts = self.product.check(&check);
-        self.offer_change = alerts.last().and_then(|alert| alert.offer.change.clone());
+        self.offer_change = alerts.last().and_then(|alert| alert.shown_change.clone());
         alerts.into_iter().flat_map(|alert| alert.events).collect()
     }
 
@@ -358,7 +359,7 @@ fn numbers_tell_a_product_and_else_its_title() {
                 Err(_) => fields["sku"] = json!(part),
             }
         }
-        Identity::from_items([&item("a", url, title, &fields)])
+        identity::from_items([&item("a", url, title, &fields)])
     };
     for (old, new, is_same) in [
         ("/a|Camera|C1", "/b|Kamera, schwarz|C1", true),
@@ -384,7 +385,7 @@ fn numbers_tell_a_product_and_else_its_title() {
         ("/a|Acme smart phone pro", "/b|Acme smart phone pro 2", false),
         ("/a|電気ケトル", "/a|新型電気ケトル", true),
     ] {
-        assert_eq!(identity(old).matches(&identity(new)), is_same, "{old} {new}");
+        assert_eq!(identity::matches(&identity(old), &identity(new)), is_same, "{old} {new}");
     }
 }
 

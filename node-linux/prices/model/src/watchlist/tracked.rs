@@ -1,13 +1,11 @@
 //! A tracked product with the two definitions that it owns. A change of both is one decision, and one transaction.
 
 use serde_json::{Value, json};
-use symphony_model::{
-    definition::{Catalog, Definition, Expected, Kind, Refusal, RuleTable, SiteTable, name_key},
-    shop,
-};
+use symphony_model::definition::{Catalog, Definition, Expected, Kind, Refusal, RuleTable, SiteTable, name_key};
 use url::Url;
 
 use super::{site::TrackedSite, target::target_text, view::ProductAlert};
+use crate::shop;
 
 /// A tracked product, as the author of a change has seen it.
 #[derive(Clone, Copy, Debug)]

@@ -4,13 +4,14 @@ use std::cmp::Ordering;
 
 use schemars::JsonSchema;
 use serde::Serialize;
-use symphony_model::{alert::CLEAR_DIFFERENCE, item::Money};
+use symphony_model::{item::Money, price::CLEAR_DIFFERENCE};
 
 use super::recent::PriceRange;
 
 /// Whether a price is worth paying.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-pub struct Verdict {
+#[schemars(rename = "Verdict")]
+pub struct PriceVerdict {
     /// The verdict in one word.
     pub rating: Rating,
     /// The price that is judged.
@@ -37,7 +38,7 @@ pub enum Rating {
     High,
 }
 
-impl Verdict {
+impl PriceVerdict {
     /// Judges a price. A target or recent prices in another currency are left out.
     pub fn new(price: &Money, target: Option<&Money>, recent: Option<&PriceRange>, seen_ms: i64) -> Self {
         let target = target.filter(|target| target.currency == price.currency);

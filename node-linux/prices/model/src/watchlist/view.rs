@@ -4,18 +4,20 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use symphony_model::{
     alert::{Event, Limit, Rule, Watch},
-    change::{Change, ChangeKind, product::Numbers},
+    change::{Change, ChangeKind},
     health::{Health, SourceHealth},
     item::Money,
     page_url::without_secrets,
-    run::product::{Failure, ProblemCause, titles::is_same_title},
+    run::product::{Failure, ProblemCause},
     stock::Stock,
 };
 
 use super::{
     history::History, offer::is_about_other_offer, problem::ProductProblem, product::ProductSummary,
-    recent::RecentPrices, site::TrackedSite, verdict::Verdict,
+    recent::RecentPrices, site::TrackedSite, verdict::PriceVerdict,
 };
+use crate::identity::titles::is_same_title;
+use crate::matching::Numbers;
 
 /// A stored product with the time of its last check.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -92,7 +94,7 @@ pub struct ProductView {
     pub lowest: Option<Money>,
     /// Whether the price is good; null if the product cannot be bought now, if the price is ignored or that of a used piece,
     /// and in the first days of a product that was added while sold out and has returned at another price.
-    pub verdict: Option<Verdict>,
+    pub verdict: Option<PriceVerdict>,
     /// What is reported.
     pub alert: ProductAlert,
     /// Changes with its picture; null without one.
@@ -233,7 +235,7 @@ impl ProductView {
 
     /// Returns the verdict on the price after a change at the product's address, whichever site has seen it. After a
     /// fall that has since been taken back, that is the verdict on the present price.
-    pub fn verdict_after(&self, change: &Change) -> Option<Verdict> {
+    pub fn verdict_after(&self, change: &Change) -> Option<PriceVerdict> {
         let values = &change.values;
         let is_sold_out = values.stock == Some(Stock::OutOfStock) && !values.doubts.contains_key("availability");
         let is_other_offer = values.doubts.get("price").is_some_and(is_about_other_offer);
@@ -242,20 +244,20 @@ impl ProductView {
         if self.item_id.as_ref() == Some(&change.item_id) || is_same_title(&self.shop_title, &values.title) {
             let has_fallen = values.price_change().is_some_and(i64::is_negative);
             let is_later = has_fallen && self.price_changed_at_ms > Some(change.at_ms);
-            let has_risen = |present: &Verdict| is_later && present.price.change_from(price) > Some(0);
+            let has_risen = |present: &PriceVerdict| is_later && present.price.change_from(price) > Some(0);
             return self.verdict.clone().filter(has_risen).or_else(|| self.judge(price));
         }
 
         // The usual price is that of another variant. Unless one is chosen, each variant may reach the target.
         let is_any_variant = self.variant.is_none() && change.site == self.name;
-        Some(Verdict::new(price, self.alert.target.as_ref(), None, 0)).filter(|it| is_any_variant && it.is_deal())
+        Some(PriceVerdict::new(price, self.alert.target.as_ref(), None, 0)).filter(|it| is_any_variant && it.is_deal())
     }
 
-    fn judge(&self, price: &Money) -> Option<Verdict> {
+    fn judge(&self, price: &Money) -> Option<PriceVerdict> {
         let recent = self.recent.as_ref();
         let observed = recent.zip(self.checked_at_ms);
         let seen_ms = observed.map_or(0, |(recent, at_ms)| recent.seen_ms(at_ms));
-        let verdict = Verdict::new(price, self.alert.target.as_ref(), recent.map(|recent| &recent.range), seen_ms);
+        let verdict = PriceVerdict::new(price, self.alert.target.as_ref(), recent.map(|recent| &recent.range), seen_ms);
 
         let is_undecided = observed.is_some_and(|(recent, at_ms)| recent.is_undecided(at_ms));
         (verdict.is_deal() || !is_undecided).then_some(verdict)

@@ -42,7 +42,7 @@ impl Currency {
     }
 
     /// Returns whether the unit is worth so little that prices have no fractions.
-    pub(crate) fn has_whole_prices(self) -> bool {
+    pub fn has_whole_prices(self) -> bool {
         self.minor_digits() == 0
             || matches!(self.0, "COP" | "HUF" | "IDR" | "IQD" | "IRR" | "KZT" | "LAK" | "LBP" | "MNT" | "UZS")
     }

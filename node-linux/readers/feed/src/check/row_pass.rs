@@ -9,17 +9,14 @@ use super::{CheckedList, sheet::Sheet};
 use crate::{
     columns::{
         key::ItemId,
-        layout::skipped_rows::NOTE,
         lines::{self, Position},
     },
     outline::end::EndFinder,
     refusal::Refusal,
-    remarks::Doubt,
     rows::{
         duplicates::{Duplicate, LineKind},
         keyless,
-        parse::Outcome,
-        totals::Sums,
+        outcome::NoItem,
     },
 };
 
@@ -29,7 +26,7 @@ const LISTED_ROWS_MAX: usize = 1000;
 /// A line in one of the first rows, and what became of it.
 struct ShownLine {
     position: Position,
-    outcome: Outcome<(ItemId, Item)>,
+    outcome: Result<(ItemId, Item), NoItem>,
 }
 
 impl CheckedList {
@@ -59,62 +56,55 @@ impl CheckedList {
         report: &mut ListReport,
     ) -> Result<Vec<ShownLine>, Refusal> {
         let Self { table, export_times, keys, keyless, diff, .. } = self;
-        let mut remarks = std::mem::take(&mut sheet.remarks);
-        let layout = &sheet.layout;
+        let Sheet { view, layout, reader, outline, remarks, label, span, .. } = sheet;
         let last_shown = report.first_rows.last().map_or(0, |shown| shown.row);
         let mut shown = Vec::new();
-        let mut sums = Sums::default();
         let mut end = EndFinder::default();
         let mut rows = 0;
-        lines::visit(table, &sheet.view, &layout.headings, |line| {
-            let place = sheet.place(line);
+        lines::visit(table, view, &layout.headings, |line| {
+            let place = span.place(line);
             let position = place.position;
-            let outcome = sums.add(layout, line.row, layout.read(line));
+            let mut outcome = layout.read(&**reader, line);
+            reader.review(layout, line.row, &mut outcome, remarks);
             match &outcome {
-                Outcome::Item(article, doubts) => {
+                Ok(article) => {
                     report.items += 1;
-                    doubts.iter().for_each(|doubt| remarks.count(line.row.number, *doubt));
+                    article.doubts.iter().for_each(|doubt| remarks.count(line.row.number, *doubt));
                     let kind = if article.price().is_some() { LineKind::Priced } else { LineKind::Unpriced };
                     let fingerprint = article.fingerprint(export_times);
                     // A sheet of bestsellers repeats goods with fewer columns. So if all sheets are read, rows with one
                     // key conflict only if their titles or prices differ.
-                    let values =
-                        if sheet.label.is_some() { article.offer_hash() } else { fingerprint.clone().finish("") };
+                    let values = if label.is_some() { article.offer_hash() } else { fingerprint.clone().finish("") };
                     keys.add(&article.id, position, kind, values);
                     diff.add(place, line.row, article, fingerprint.finish(article.title));
                 }
-                Outcome::Skipped(what) => {
-                    report.skipped_rows += 1;
-                    let is_charge = *what == NOTE && matches!(layout.price(line.row), Ok(Some(_)));
-                    let doubt = layout.doubt_of_note(line.row).or(is_charge.then_some(Doubt::Charge));
-                    doubt.into_iter().for_each(|doubt| remarks.count(line.row.number, doubt));
-                }
-                Outcome::Bad { problem, is_key_lost } => {
+                Err(NoItem::Skipped(_)) => report.skipped_rows += 1,
+                Err(NoItem::Bad { problem, is_key_lost }) => {
                     if *is_key_lost {
-                        keyless::add(layout, line.row, problem, keyless);
+                        keyless::add(layout, &**reader, line.row, problem, keyless);
                     }
                     report.bad_rows += 1;
                     if report.problems.len() < LISTED_ROWS_MAX {
-                        report.problems.push(RowProblem { sheet: sheet.label.clone(), ..problem.clone() });
+                        report.problems.push(RowProblem { sheet: label.clone(), ..problem.clone() });
                     }
                 }
             }
 
-            if !matches!(outcome, Outcome::Item(..))
+            if outcome.is_err()
                 && let Ok(Some(id)) = layout.id(line.row)
             {
                 keys.add(&id, position, LineKind::NoItem, 0);
             }
             end.add(layout, line.row, &outcome);
             if position.row <= last_shown {
-                shown.push(ShownLine { position, outcome: outcome.into_owned(&layout.feed) });
+                let outcome = outcome.map(|article| (article.id, article.into_item(&layout.feed)));
+                shown.push(ShownLine { position, outcome });
             }
             rows += 1;
             if rows < row_limit { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         })?;
 
-        sheet.remarks = remarks;
-        sheet.outline.end = end.finish(table);
+        outline.end = end.finish(table);
         Ok(shown)
     }
 
@@ -140,10 +130,10 @@ impl CheckedList {
 
     /// Returns the problem of two rows with one key. Their numbers count through all sheets.
     fn conflict(&self, row: u32, other: u32) -> Option<RowProblem> {
-        let sheet_of = |row| self.sheets.iter().rfind(|sheet| sheet.rows_before < row);
-        let Sheet { layout, label, rows_before, .. } = sheet_of(row)?;
+        let sheet_of = |row| self.sheets.iter().rfind(|sheet| sheet.span.rows_before < row);
+        let Sheet { layout, label, span, .. } = sheet_of(row)?;
         let other_sheet = sheet_of(other)?;
-        let other = other - other_sheet.rows_before;
+        let other = other - other_sheet.span.rows_before;
         let text = match other_sheet.label.as_ref().filter(|_| other_sheet.label != *label) {
             Some(name) => format!(
                 "row {other} of the sheet {name:?} has the same key, but other values: remove one, or set `key` or `sheet`"
@@ -153,18 +143,18 @@ impl CheckedList {
             }
         };
         let column = Some(layout.headings.name_of(layout.key.first()));
-        Some(RowProblem { sheet: label.clone(), row: row - rows_before, column, text })
+        Some(RowProblem { sheet: label.clone(), row: row - span.rows_before, column, text })
     }
 
     /// Notes what became of a line in one of the first rows.
     fn explain(&self, ShownLine { position, outcome }: ShownLine, shown: &mut ShownRow) {
         let text = match outcome {
-            Outcome::Skipped(what) => what.to_owned(),
-            Outcome::Bad { problem, .. } => {
+            Err(NoItem::Skipped(what)) => what.to_owned(),
+            Err(NoItem::Bad { problem, .. }) => {
                 shown.is_bad = true;
                 problem.text
             }
-            Outcome::Item((id, item), _) => match self.keys.duplicate(&id, position) {
+            Ok((id, item)) => match self.keys.duplicate(&id, position) {
                 Some(Duplicate { kind: LineKind::Conflict, other_row }) => {
                     shown.is_bad = true;
                     self.conflict(position.row, other_row).map(|problem| problem.text).unwrap_or_default()

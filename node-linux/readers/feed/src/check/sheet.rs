@@ -14,15 +14,15 @@ use crate::{
         layout::{Context, LIST_ROWS_MAX, Layout, SeparatorEvidence},
         lines::{Line, Position},
         sheets::{self, ExaminedView},
+        survey::SheetSurvey,
     },
     formats::table::{Table, View},
     outline,
     refusal::{Refusal, excerpt, quoted},
     remarks::{Doubt, Remarks, on_sheet},
-    rows::{
-        diff::Place,
-        parse::{STOCK_FIELD, UNIT_FIELD},
-    },
+    rows::{diff::Place, stock::STOCK_FIELD},
+    table_reader::{RowReader, SheetPlan, TableReader},
+    values::money::amount_of,
 };
 
 /// Rows that a report shows.
@@ -35,22 +35,32 @@ const END_ROWS: u32 = 4;
 pub(super) struct Sheet {
     pub(super) view: View,
     pub(super) layout: Layout,
+    pub(super) reader: Box<dyn RowReader>,
     pub(super) outline: ListOutline,
     pub(super) remarks: Remarks,
     /// Its name in messages, if all sheets are read.
     pub(super) label: Option<String>,
-    /// Its place among the sheets that are read.
-    index: usize,
-    /// The number of rows in the sheets that are read before it. Its own rows are counted on from there.
-    pub(super) rows_before: u32,
+    pub(super) span: Span,
+    /// See [`SheetPlan::reading`].
+    reading: ListReading,
     /// See [`ListReading::other_sheets`].
     left_out: Vec<String>,
     /// See [`ListReading::all_headings`].
     all_headings: Vec<String>,
 }
 
+/// Where the rows of a sheet are in the whole list.
+pub(super) struct Span {
+    /// The place of the sheet among those that are read.
+    index: usize,
+    /// The number of rows in the sheets that are read before it. Its own rows are counted on from there.
+    pub(super) rows_before: u32,
+    last_row: u32,
+}
+
 /// Returns at least one sheet. The report gets the columns and the first rows of the first.
 pub(super) fn find(
+    application: &dyn TableReader,
     table: &mut Table,
     context: Context<'_>,
     row_limit: usize,
@@ -60,7 +70,7 @@ pub(super) fn find(
     let Context { settings, memory, .. } = context;
     let views = table.views(settings)?;
     let reads_all = settings.sheet.as_deref() == Some(ALL_SHEETS) && views.iter().all(|view| view.sheet().is_some());
-    let mut finder = Finder { table, report, row_limit, sheets: Vec::new(), first_goods: HashSet::new() };
+    let mut finder = Finder { application, table, report, row_limit, sheets: Vec::new(), first_goods: HashSet::new() };
     if reads_all {
         finder.add_all(views.clone(), context, remarks)?;
     }
@@ -85,21 +95,23 @@ pub(super) fn find(
     Ok(sheets)
 }
 
-impl Sheet {
+impl Span {
     pub(super) fn place(&self, line: &Line<'_>) -> Place {
         Place {
             sheet: self.index,
             position: Position { row: self.rows_before + line.row.number, offset: line.offset },
             complete_row: self.rows_before + line.complete_row(),
-            is_near_end: line.offset == 0 && self.layout.last_row.abs_diff(line.row.number) < END_ROWS,
+            is_near_end: line.offset == 0 && self.last_row.abs_diff(line.row.number) < END_ROWS,
         }
     }
+}
 
+impl Sheet {
     /// Returns the names of the fields that it has columns for.
     pub(super) fn fields(&self) -> BTreeSet<String> {
         let roles = &self.layout.roles;
-        let details = [(ColumnRole::Availability, STOCK_FIELD), (ColumnRole::Price, UNIT_FIELD)];
-        let details = details.into_iter().filter(|(role, _)| roles.contains_key(role)).map(|(_, name)| name);
+        let stock = roles.contains_key(&ColumnRole::Availability).then_some(STOCK_FIELD);
+        let details = stock.into_iter().chain(self.layout.more_fields.iter().copied());
         let names = roles.keys().map(|role| role.name()).chain(details).map(str::to_owned);
         names.chain(self.layout.others.values().cloned()).collect()
     }
@@ -126,12 +138,13 @@ impl Sheet {
             outline: Some(self.outline.clone()),
             sheet_numbers: self.label.as_ref().map(|_| self.layout.numbers.clone()),
             all_headings: self.all_headings.clone(),
-            ..self.layout.reading()
+            ..self.reading.clone()
         }
     }
 }
 
 struct Finder<'a> {
+    application: &'a dyn TableReader,
     table: &'a mut Table,
     report: &'a mut ListReport,
     row_limit: usize,
@@ -177,8 +190,9 @@ impl Finder<'_> {
         }
 
         let mut remarks = Remarks::default();
-        let mut layout = Layout::detect(self.table, &view, headings?, &rows, context, self.row_limit, &mut remarks)?;
-        let rows_before = self.sheets.last().map_or(0, |sheet| sheet.rows_before + sheet.layout.last_row);
+        let survey = SheetSurvey::begin(self.table, &view, headings?, &rows, context, self.row_limit, &mut remarks)?;
+        let SheetPlan { mut layout, reader, reading, mut outline } = self.application.plan(survey)?;
+        let rows_before = self.sheets.last().map_or(0, |sheet| sheet.span.rows_before + sheet.span.last_row);
         let lines: usize = self.sheets.iter().map(|sheet| sheet.layout.lines).sum();
         if lines + layout.lines > LIST_ROWS_MAX || rows_before.checked_add(layout.last_row).is_none() {
             return Err(Refusal(
@@ -190,21 +204,26 @@ impl Finder<'_> {
             label_titles(&layout, self.report);
         }
 
-        warn_of_titles(&rows, &layout, context.settings, &mut remarks);
-        if layout.sample.shapes.are_all_short() {
-            remarks
-                .warn("every row has fewer cells than there are headings: check that each is below its own".to_owned());
+        if context.settings.heading_rows.is_none() {
+            warn_of_titles(&rows, &layout, &mut remarks);
         }
         let used_columns = (0..layout.headings.width).rfind(|column| layout.sample.counts(*column).filled > 0);
-        let outline = ListOutline {
-            terms: layout.terms.list.clone(),
-            columns: outline::price_columns::describe(&layout, &rows, context.settings, &mut remarks),
-            unnamed_columns: used_columns.map(|last| last + 1).filter(|_| layout.headings.parts.is_empty()),
-            ..ListOutline::default()
-        };
+        outline.unnamed_columns = used_columns.map(|last| last + 1).filter(|_| layout.headings.parts.is_empty());
         layout.sample.forget_cells();
         let all_headings = if context.settings.rows_come_and_go { all_headings(&layout) } else { Vec::new() };
-        self.sheets.push(Sheet { view, layout, outline, remarks, label, index, rows_before, left_out, all_headings });
+        let span = Span { index, rows_before, last_row: layout.last_row };
+        self.sheets.push(Sheet {
+            view,
+            layout,
+            reader,
+            outline,
+            remarks,
+            label,
+            span,
+            reading,
+            left_out,
+            all_headings,
+        });
         Ok(())
     }
 }
@@ -213,7 +232,7 @@ impl Finder<'_> {
 fn decide_numbers(sheets: &mut [Sheet], settings: &FeedSettings) {
     let all: Vec<_> = sheets.iter().map(|sheet| sheet.layout.evidence(None)).collect();
     for sheet in sheets {
-        let others = all.iter().enumerate().filter(|(index, _)| *index != sheet.index);
+        let others = all.iter().enumerate().filter(|(index, _)| *index != sheet.span.index);
         let evidence = others.fold(SeparatorEvidence::default(), |sum, (_, evidence)| sum.union(*evidence));
         sheet.layout.decide_numbers(&sheet.view, evidence, settings);
     }
@@ -233,14 +252,16 @@ fn label_titles(Layout { headings, .. }: &Layout, report: &mut ListReport) {
     }
 }
 
-/// Warns of prices and scales among the titles.
-fn warn_of_titles(rows: &[Row], layout: &Layout, settings: &FeedSettings, remarks: &mut Remarks) {
+/// Warns of titles that have a label and an amount of money, as an item would.
+fn warn_of_titles(rows: &[Row], layout: &Layout, remarks: &mut Remarks) {
     for row in rows.iter().take_while(|row| row.number < layout.headings.first_row()) {
-        if settings.heading_rows.is_none() && layout.has_loose_price(row) {
-            remarks.count(row.number, Doubt::AboveHeadings);
-        }
-        if let Some(doubt) = layout.doubt_of_note(row) {
-            remarks.count(row.number, doubt);
+        let cells = row.filled().count();
+        let is_money = |(column, cell)| {
+            let is_in_place = layout.money_columns.contains(&column) && cells > 2;
+            amount_of(cell).is_some_and(|it| it.sign.is_some() || it.places == 2 || is_in_place)
+        };
+        if cells > 1 && row.filled().any(is_money) {
+            remarks.count(row.number, Doubt::ABOVE_HEADINGS);
         }
     }
 }

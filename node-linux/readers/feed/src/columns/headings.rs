@@ -4,7 +4,7 @@
 //!
 //! 1. In JSON, the first row has the headings.
 //! 2. The setting `heading_rows` names their rows.
-//! 3. In a table without prices, they are the first row that is as wide as the table.
+//! 3. In a plain table, they are the first row that is as wide as the table.
 //! 4. If `columns.price` is a letter, they are a row above the first amount in that column.
 //! 5. If single words and cells count as evidence, `heading_row` finds them by the shape of the table.
 //! 6. Otherwise, they are the row with the most known headings.
@@ -13,7 +13,6 @@
 
 use std::collections::BTreeMap;
 
-use symphony_extract::locale::Sign;
 use symphony_model::feed::{ColumnRole, FeedSettings};
 use symphony_model::lists::{EmptyKeyCells, FeedMemory};
 
@@ -28,10 +27,11 @@ use super::{
 use crate::{
     cell::{Cell, Row},
     refusal::{Refusal, excerpt, quoted},
-    values::price::{amount_of, has_amount, has_digit, is_withheld},
+    values::money::{amount_of, has_amount, has_digit, is_withheld},
     vocabulary::{
         PRODUCT_GROUP, VARIANT, compact,
-        price_heading::{PriceHeading, PriceKind, currency_of_word, split_words},
+        money_heading::{MoneyHeading, kind::MoneyKind},
+        words::{currency_of_word, split_words},
     },
 };
 
@@ -39,18 +39,19 @@ use crate::{
 const ATTRIBUTES_MAX: usize = 4;
 
 /// The advice wherever the price is missing or doubtful.
-pub(crate) const WITHOUT_PRICE: &str = r#"if the table has no prices, set `columns.price = ""`"#;
+pub const WITHOUT_PRICE: &str = r#"if the table has no prices, set `columns.price = ""`"#;
 
 /// The headings of a list.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Headings {
+pub struct Headings {
     /// The whole heading of each column, with the number of the last row of headings.
-    pub(crate) row: Row,
+    pub row: Row,
     /// The rows of headings as they are in the file; none if it has no headings.
-    pub(crate) parts: Vec<Row>,
+    pub parts: Vec<Row>,
     /// The number of columns that have a cell in the first rows.
-    pub(crate) width: usize,
-    pub(crate) candidates: Candidates,
+    pub width: usize,
+    /// The columns that may have each role.
+    pub candidates: Candidates,
     /// The candidates that no known heading names.
     pub(crate) inferred: Vec<InferredColumn>,
     /// The columns of the setting `ignore`, with their headings. In `row`, they have none.
@@ -61,11 +62,9 @@ pub(crate) struct Headings {
     /// The columns that tell the variants of a product apart.
     pub(crate) variants: Vec<usize>,
     /// The column that all variants of a product share.
-    pub(crate) group: Option<usize>,
-    /// Whether the settings make it a table without prices.
-    pub(crate) is_without_price: bool,
-    /// The only currency that the rows above name.
-    pub(crate) title_sign: Option<Sign>,
+    pub group: Option<usize>,
+    /// Whether it is a plain table, which no application claims.
+    pub(crate) is_plain: bool,
 }
 
 /// How well a row serves as headings. A greater score is better; the fields are compared from first to last.
@@ -126,12 +125,7 @@ pub(crate) fn find(
     if let (Ok(headings), Evidence::WordsAndCells(memory)) = (&mut headings, evidence) {
         inference::add_roles(headings, rows, settings, memory);
     }
-    let mut headings = headings.and_then(|headings| headings.check(settings).map(|()| headings));
-    if let Ok(headings) = &mut headings {
-        let titles = rows.iter().take_while(|row| row.number < headings.first_row()).flat_map(Row::filled);
-        let mut signs = titles.flat_map(|(_, cell)| split_words(&cell.text).filter_map(currency_of_word));
-        headings.title_sign = signs.next().filter(|first| signs.all(|other| other == *first));
-    }
+    let headings = headings.and_then(|headings| headings.check(settings).map(|()| headings));
 
     let score = match (score, &headings) {
         (Some(score), Ok(_)) => Score { is_plausible: true, ..score },
@@ -140,7 +134,7 @@ pub(crate) fn find(
         (None, Ok(it)) => Score {
             is_plausible: true,
             known: it.candidates.best().len(),
-            tiebreak: rows.iter().filter(|row| it.has_price(row) || it.is_without_price && row.cells.len() > 1).count(),
+            tiebreak: rows.iter().filter(|row| it.has_price(row) || it.is_plain && row.cells.len() > 1).count(),
         },
         (None, Err(_)) => Score { tiebreak: width.min(2), ..Score::default() },
     };
@@ -169,7 +163,7 @@ impl Headings {
         headings.variants = variants.filter(|column| !candidates.labels().any(|it| it == *column)).collect();
         headings.candidates = candidates;
 
-        headings.is_without_price = is_price_off(settings);
+        headings.is_plain = is_price_off(settings);
         Ok(headings)
     }
 
@@ -183,13 +177,13 @@ impl Headings {
     }
 
     /// Returns the columns that the settings do not leave out.
-    pub(crate) fn columns(&self) -> impl Iterator<Item = usize> {
+    pub fn columns(&self) -> impl Iterator<Item = usize> {
         (0..self.width).filter(|column| !self.ignored.contains_key(column))
     }
 
     /// Refuses the headings unless they have all columns that are needed.
     fn check(&self, settings: &FeedSettings) -> Result<(), Refusal> {
-        let needs_price = !self.is_without_price && !self.changes_stock(settings);
+        let needs_price = !self.is_plain && !self.changes_stock(settings);
         if needs_price && self.candidates.for_role(ColumnRole::Price).is_empty() {
             let refusal = self.missing_column("is known as that of the price", "columns.price");
             return Err(Refusal(format!("{refusal}; {WITHOUT_PRICE}")));
@@ -211,7 +205,8 @@ impl Headings {
         self.inferred.iter().copied().filter(|it| roles.get(&it.role) == Some(&it.column))
     }
 
-    pub(crate) fn is_inferred(&self, column: usize) -> bool {
+    /// Returns whether a column is a candidate that no known heading names.
+    pub fn is_inferred(&self, column: usize) -> bool {
         self.inferred.iter().any(|it| it.column == column)
     }
 
@@ -230,17 +225,22 @@ impl Headings {
     }
 
     /// Returns the number of the first row of headings; 0 without any.
-    pub(crate) fn first_row(&self) -> u32 {
+    pub fn first_row(&self) -> u32 {
         self.parts.first().map_or(0, |row| row.number)
     }
 
     /// Returns the heading of a column; an empty text without one.
-    pub(crate) fn text(&self, column: usize) -> &str {
+    pub fn text(&self, column: usize) -> &str {
         self.row.cell(column).map_or("", |cell| &cell.text)
     }
 
+    /// Returns what a feed remembers of a column: the start of its heading, or else its letter.
+    pub fn label(&self, column: usize) -> String {
+        self.row.cell(column).map_or_else(|| letter(column), |cell| excerpt(&cell.text))
+    }
+
     /// Returns what names a column in the settings: its heading if no column before has it, or else its letter.
-    pub(crate) fn setting(&self, column: usize) -> String {
+    pub fn setting(&self, column: usize) -> String {
         let text = self.text(column);
         if excerpt(text) == text && column_with(&self.row, text) == Some(column) {
             text.to_owned()
@@ -250,7 +250,7 @@ impl Headings {
     }
 
     /// Names a column in a message: `D ("Price")`.
-    pub(crate) fn name_of(&self, column: usize) -> String {
+    pub fn name_of(&self, column: usize) -> String {
         self.name_in_block(column, 0)
     }
 
@@ -327,7 +327,7 @@ fn has_no_prices(rows: &[Row], settings: &FeedSettings) -> bool {
     is_price_off(settings) && !(settings.changes_only && has_stock)
 }
 
-/// Returns the row of headings of a table without prices, if it has one: the first that is as wide as the table. Known
+/// Returns the row of headings of a plain table, if it has one: the first that is as wide as the table. Known
 /// words cannot decide, because an item such as `Product A,In stock` may have more of them.
 fn above_values<'r>(rows: &'r [Row], settings: &FeedSettings, width: usize) -> Option<&'r Row> {
     let mut counts: Vec<_> = rows.iter().map(|row| row.filled().count()).filter(|count| *count > 1).collect();
@@ -387,7 +387,7 @@ fn continues(upper: &Row, lower: &Row) -> bool {
     let has_label = own.labels().any(|column| is_new(column).is_some());
     let is_item = own.labels().filter_map(is_new).any(has_digit);
     let is_price_heading = |cell: &Cell| {
-        PriceHeading::parse(&cell.text).is_some_and(|it| !matches!(it.kind, PriceKind::Other | PriceKind::Sale))
+        MoneyHeading::parse(&cell.text).is_some_and(|it| !matches!(it.kind, MoneyKind::Other | MoneyKind::Sale))
     };
     if has_amount(lower) {
         // Quantities or years stand side by side below one heading.
@@ -396,7 +396,7 @@ fn continues(upper: &Row, lower: &Row) -> bool {
         return !has_label && own.for_role(ColumnRole::Price).iter().any(spans) && lower.filled().all(is_whole);
     }
     let is_split =
-        own.prices.is_empty() && Candidates::from_headings(&join(upper, lower.clone())).best().len() > own.best().len();
+        own.money.is_empty() && Candidates::from_headings(&join(upper, lower.clone())).best().len() > own.best().len();
     !is_item && (is_split || below_prices.any(|cell| is_price_heading(cell) || (!has_label && !is_withheld(cell))))
 }
 
@@ -404,7 +404,7 @@ fn continues(upper: &Row, lower: &Row) -> bool {
 fn is_qualifier(text: &str) -> bool {
     let is_number =
         text.contains(|char: char| char.is_ascii_digit()) && split_words(text).count() <= 2 && text.len() <= 10;
-    let price = PriceHeading::parse(text);
+    let price = MoneyHeading::parse(text);
     price.map_or(is_number && role_of(text).is_none(), |it| it.is_vague || currency_of_word(text).is_some())
 }
 

@@ -13,6 +13,7 @@
 //! | the only amounts, apart from counts and known subjects such as weights | `price`, with a warning |
 
 pub(super) mod heading_row;
+mod money;
 mod profile;
 
 use std::cmp::Reverse;
@@ -25,17 +26,16 @@ use super::{
     headings::{Headings, WITHOUT_PRICE},
     key::Roles,
     lines,
-    roles::{self, PriceCandidate, role_of},
+    roles::{self, role_of},
 };
 use crate::{
     cell::Row,
     remarks::Remarks,
-    values::price::has_amount,
+    values::money::has_amount,
     vocabulary::{
         ARTICLE, PRODUCT_GROUP, VARIANT,
         hint::{self, Hint},
         is_total,
-        price_heading::PriceHeading,
     },
 };
 
@@ -54,7 +54,7 @@ pub(crate) struct InferredColumn {
 pub(super) fn add_roles(headings: &mut Headings, rows: &[Row], settings: &FeedSettings, memory: &FeedMemory) {
     let is_item = |row: &&Row| {
         let is_sum = row.filled().next().is_some_and(|(_, cell)| is_total(&cell.text));
-        let has_values = row.filled().count() > 1 && (headings.is_without_price || has_amount(row));
+        let has_values = row.filled().count() > 1 && (headings.is_plain || has_amount(row));
         row.number > headings.row.number && has_values && !is_sum
     };
     let items: Vec<_> = rows.iter().filter(is_item).collect();
@@ -78,7 +78,7 @@ pub(super) fn add_roles(headings: &mut Headings, rows: &[Row], settings: &FeedSe
             ColumnRole::Gtin => Vec::from_iter(gtin(&free)),
             ColumnRole::Sku if are_names_codes(headings, &items) => Vec::new(),
             ColumnRole::Sku => Vec::from_iter(sku(&free, has_known_label)),
-            ColumnRole::Price => prices(&free, settings),
+            ColumnRole::Price => money::find(&free, settings),
             ColumnRole::Name => Vec::from_iter(name(&free, has_known_label)),
             ColumnRole::Availability => Vec::from_iter(only(&free, |it| it.hint == Hint::Stock && it.has_stock())),
             _ => Vec::from_iter(only(&free, |it| it.hint == Hint::Url && it.has_urls())),
@@ -97,7 +97,7 @@ pub(super) fn report(headings: &Headings, roles: &Roles, remarks: &mut Remarks) 
             "its values alone"
         };
         let text = describe(headings, role, column, reason);
-        if role == ColumnRole::Price && hint::price_heading(heading).is_none() {
+        if role == ColumnRole::Price && hint::money_heading(heading).is_none() {
             remarks.warn(text);
             remarks.note(WITHOUT_PRICE.to_owned());
         } else {
@@ -107,7 +107,7 @@ pub(super) fn report(headings: &Headings, roles: &Roles, remarks: &mut Remarks) 
 }
 
 /// Returns a sentence on the choice of a column, with the setting that changes it.
-pub(super) fn describe(headings: &Headings, role: ColumnRole, column: usize, reason: &str) -> String {
+pub fn describe(headings: &Headings, role: ColumnRole, column: usize, reason: &str) -> String {
     let name = headings.name_of(column);
     let role = role.name();
     format!("column {name} is read as `{role}` because of {reason}: `columns.{role}` confirms or changes that")
@@ -161,11 +161,8 @@ fn assign(headings: &mut Headings, free: &mut Vec<Profile<'_>>, role: ColumnRole
     headings.candidates.prefer(role, columns);
     headings.inferred.extend(columns.iter().map(|column| InferredColumn { role, column: *column }));
     if role == ColumnRole::Price {
-        // Prices can be ranked only if all of their headings are understood. Equal ones are a question to the user.
-        let meanings: Option<Vec<_>> = columns.iter().map(|it| hint::price_heading(headings.text(*it))).collect();
-        let meanings = meanings.unwrap_or_else(|| vec![PriceHeading::UNKNOWN; columns.len()]);
-        let prices = columns.iter().zip(meanings).map(|(column, heading)| PriceCandidate { column: *column, heading });
-        headings.candidates.prices.extend(prices);
+        let candidates = money::candidates(headings, columns);
+        headings.candidates.money.extend(candidates);
     }
 }
 
@@ -196,30 +193,6 @@ fn name(free: &[Profile<'_>], has_known_label: bool) -> Option<usize> {
     // A name may be repeated for each size.
     let repeated = || texts().find(|it| it.hint == Hint::Unknown && it.distinct() > 1 && !has_known_label);
     by_words.min_by_key(|it| !it.is_mostly_unique()).or(by_values).or_else(repeated).map(|it| it.column)
-}
-
-/// Returns all columns that may be the price.
-fn prices(free: &[Profile<'_>], settings: &FeedSettings) -> Vec<usize> {
-    let with_hints = |hints: &[Hint]| -> Vec<_> {
-        free.iter().filter(|it| hints.contains(&it.hint) && it.has_amounts() && !it.has_gtins()).collect()
-    };
-    let named = with_hints(&[Hint::Price]);
-    let unnamed = with_hints(&[Hint::Amount, Hint::Unknown]);
-    // A list of changes may have only the stock.
-    if !named.is_empty() || settings.changes_only {
-        let rivals = unnamed.iter().filter(|it| !named.is_empty() && it.has_currency());
-        return named.iter().chain(rivals).map(|it| it.column).collect();
-    }
-
-    let likely: Vec<_> = unnamed.iter().copied().filter(|it| it.hint == Hint::Amount || !it.has_counts()).collect();
-    let possible = match likely.as_slice() {
-        [one] if !one.has_evidence() || !one.is_filled() => Vec::new(),
-        // Beside weights such as 0.5, the whole numbers may be the prices.
-        [one] if !(one.hint == Hint::Amount || one.has_currency() || one.has_cents()) => unnamed,
-        [one] if one.has_rates() => unnamed,
-        _ => likely,
-    };
-    possible.iter().map(|it| it.column).collect()
 }
 
 fn first(free: &[Profile<'_>], test: impl Fn(&Profile<'_>) -> bool) -> Option<usize> {

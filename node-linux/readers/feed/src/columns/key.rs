@@ -33,10 +33,10 @@ use crate::{
 };
 
 /// The id of an item.
-pub(crate) type ItemId = [u8; 16];
+pub type ItemId = [u8; 16];
 
 /// The column of each role.
-pub(crate) type Roles = BTreeMap<ColumnRole, usize>;
+pub type Roles = BTreeMap<ColumnRole, usize>;
 
 /// A column, and the role that it has in a key.
 #[derive(Clone, Copy, Debug)]
@@ -47,7 +47,7 @@ struct KeyPart {
 
 /// The columns that identify an item.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Key {
+pub struct Key {
     parts: Vec<KeyPart>,
     /// The column that identifies a row in which all `parts` are empty.
     spare: Option<KeyPart>,
@@ -109,12 +109,12 @@ impl Key {
     }
 
     /// Returns its columns, without the spare one.
-    pub(crate) fn columns(&self) -> impl Iterator<Item = usize> {
+    pub fn columns(&self) -> impl Iterator<Item = usize> {
         self.parts.iter().map(|part| part.column)
     }
 
     /// Returns its first column.
-    pub(crate) fn first(&self) -> usize {
+    pub fn first(&self) -> usize {
         self.columns().next().unwrap_or_default()
     }
 

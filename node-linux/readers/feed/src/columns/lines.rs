@@ -12,32 +12,33 @@ use symphony_model::{feed::ColumnRole, stock::Stock};
 
 use super::{
     headings::Headings,
-    roles::{Candidates, PriceCandidate, role_of},
+    roles::{Candidates, MoneyCandidate, role_of},
 };
 use crate::{
     cell::{Cell, Row},
     formats::table::{Table, View},
     refusal::Refusal,
-    values::price::{has_amount, has_digit, is_withheld},
+    values::money::{has_amount, has_digit, is_withheld},
     vocabulary::{
         compact,
-        price_heading::{PriceHeading, PriceKind},
+        money_heading::{MoneyHeading, kind::MoneyKind},
     },
 };
 
 /// A row, or one block of it.
-pub(crate) struct Line<'r> {
+pub struct Line<'r> {
     /// Its cells. One that is taken from the row above counts as merged with that.
-    pub(crate) row: &'r Row,
+    pub row: &'r Row,
     /// How many columns its block is right of the first.
     pub(crate) offset: usize,
     /// Whether more blocks of the row may follow.
     pub(crate) has_more: bool,
-    pub(crate) section: Section,
+    /// Where in the list it is.
+    pub section: Section,
     /// Whether an empty row is above it.
-    pub(crate) follows_gap: bool,
+    pub follows_gap: bool,
     /// The number of cells in the row directly above, in a text file.
-    pub(crate) width_above: usize,
+    pub width_above: usize,
 }
 
 /// Where a line starts in the file.
@@ -49,6 +50,11 @@ pub(crate) struct Position {
 }
 
 impl Line<'_> {
+    /// Returns whether it is among the items, and its cells can be trusted.
+    pub fn is_in_table(&self) -> bool {
+        self.section == Section::Table && self.row.fault.is_none()
+    }
+
     /// Returns the last row of which all blocks have been visited. An interrupted import resumes below that row.
     pub(crate) fn complete_row(&self) -> u32 {
         self.row.number - u32::from(self.has_more)
@@ -57,13 +63,18 @@ impl Line<'_> {
 
 /// Where in the list a line is.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Section {
+pub enum Section {
     /// Among the items.
     Table,
     /// In a further row of headings.
     Headings,
-    /// Below the other headings in this row. It may be about an item of the feed, or about something like freight.
-    OtherTable { headings: u32, may_be_item: bool },
+    /// Below other headings.
+    OtherTable {
+        /// The row with those headings.
+        headings: u32,
+        /// Whether the line may be about an item of the feed, and not about something like freight.
+        may_be_item: bool,
+    },
 }
 
 /// The columns of the rows that follow.
@@ -137,7 +148,7 @@ pub(crate) fn visit(
 
 /// Returns how far each block is right of the first. Blocks have the same headings, with a price and a label among
 /// them.
-pub(crate) fn blocks(headings: &Headings) -> Vec<usize> {
+pub fn blocks(headings: &Headings) -> Vec<usize> {
     let texts: Vec<_> = headings.row.cells.iter().map(|cell| compact(&cell.text)).collect();
     let repeats = |offset: &usize, len: usize| {
         (0..len).all(|column| {
@@ -208,7 +219,7 @@ fn inherit(row: &mut Cow<'_, Row>, product: &mut Row, headings: &Headings) {
     } else {
         return;
     };
-    let is_variant = headings.is_without_price || headings.has_price(row);
+    let is_variant = headings.is_plain || headings.has_price(row);
     for column in inherited {
         if let Some(cell) = product.cell(column).filter(|_| row.cell(column).is_none() && is_variant) {
             // The product's row has this column, so it is within the limit.
@@ -234,7 +245,7 @@ fn columns_of(row: &Row, headings: &Headings, starts_section: bool) -> Option<Co
     let labels = || headings.candidates.labels().filter_map(|column| Some((column, row.cell(column)?)));
     // Headings may be numbers, such as years.
     let has_own_headings = labels().filter(|(column, cell)| cell.text == headings.text(*column)).count() > 1;
-    if row.fault.is_some() || ((headings.is_without_price || has_amount(row)) && !has_own_headings) {
+    if row.fault.is_some() || ((headings.is_plain || has_amount(row)) && !has_own_headings) {
         return None;
     }
     if price.is_some_and(|cell| is_withheld(cell) || cell.text.starts_with('#')) {
@@ -251,16 +262,16 @@ fn columns_of(row: &Row, headings: &Headings, starts_section: bool) -> Option<Co
     }
 
     let other = Candidates::from_headings(row);
-    let has_price = other.prices.iter().any(|it| it.heading.kind != PriceKind::Other || other.has_number());
+    let has_price = other.money.iter().any(|it| it.heading.kind != MoneyKind::Other || other.has_number());
     // The cells of a product may say "special price" or "EUR".
     let currencies = headings.candidates.for_role(ColumnRole::Currency);
-    let is_price_heading = |PriceCandidate { column, heading }: &PriceCandidate| {
+    let is_price_heading = |MoneyCandidate { column, heading }: &MoneyCandidate| {
         let is_name = labels().any(|(label, _)| label == *column);
-        heading.kind != PriceKind::Other && !currencies.contains(column) && !is_name
+        heading.kind != MoneyKind::Other && !currencies.contains(column) && !is_name
     };
     let is_section = (starts_section || labels().next().is_none()) && !labels().any(|(_, cell)| has_digit(cell));
     let has_price_heading =
-        has_own_price || (is_section && price.is_some() && other.prices.iter().any(is_price_heading));
+        has_own_price || (is_section && price.is_some() && other.money.iter().any(is_price_heading));
     let is_unknown = starts_section
         && !row.cells.iter().any(has_digit)
         && row.filled().count() >= headings.row.filled().count().clamp(3, 4)
@@ -327,7 +338,7 @@ fn matching_columns(row: &Row, other: &Candidates, headings: &Headings) -> Vec<(
     for (column, cell) in headings.row.filled() {
         let wanted = compact(&cell.text);
         let is_alike = |source: usize| {
-            row.cell(source).is_some_and(|it| PriceHeading::parse(&it.text) == PriceHeading::parse(&cell.text))
+            row.cell(source).is_some_and(|it| MoneyHeading::parse(&it.text) == MoneyHeading::parse(&cell.text))
         };
         pairs.extend(
             texts
@@ -340,15 +351,15 @@ fn matching_columns(row: &Row, other: &Candidates, headings: &Headings) -> Vec<(
     let best = other.best();
     let roles = own.best().into_iter().filter(|(role, _)| *role != ColumnRole::Price);
     pairs.extend(roles.filter_map(|(role, column)| Some((column, *best.get(&role)?))));
-    for PriceCandidate { column, heading } in &own.prices {
-        let means_same = |it: &PriceHeading| {
-            *heading == PriceHeading { sign: it.sign.or(heading.sign), is_wordy: heading.is_wordy, ..*it }
+    for MoneyCandidate { column, heading } in &own.money {
+        let means_same = |it: &MoneyHeading| {
+            *heading == MoneyHeading { sign: it.sign.or(heading.sign), is_wordy: heading.is_wordy, ..*it }
         };
         pairs.extend(
             other
-                .prices
+                .money
                 .iter()
-                .filter(|it| it.heading.kind != PriceKind::Other && means_same(&it.heading))
+                .filter(|it| it.heading.kind != MoneyKind::Other && means_same(&it.heading))
                 .map(|source| (*column, source.column)),
         );
     }

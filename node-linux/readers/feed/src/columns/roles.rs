@@ -16,12 +16,13 @@ use crate::{
     cell::Row,
     vocabulary::{
         HEADINGS, MEASURES, PIECES, compact, is_in,
-        price_heading::{PriceHeading, currency_of_word, split_words},
+        money_heading::MoneyHeading,
+        words::{currency_of_word, split_words},
     },
 };
 
 /// The roles that can identify an item, the best first.
-pub(crate) const KEYS: [ColumnRole; 3] = [ColumnRole::Sku, ColumnRole::Gtin, ColumnRole::Name];
+pub const KEYS: [ColumnRole; 3] = [ColumnRole::Sku, ColumnRole::Gtin, ColumnRole::Name];
 
 /// Longest heading that is looked up, in bytes.
 const HEADING_SIZE_MAX: usize = 200;
@@ -50,18 +51,20 @@ struct VocabularyEntry {
 
 /// The columns that may have each role.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Candidates {
+pub struct Candidates {
     /// The best come first. A role that the settings name has only that column.
     by_role: BTreeMap<ColumnRole, Vec<usize>>,
-    /// The columns whose headings are those of prices.
-    pub(crate) prices: Vec<PriceCandidate>,
+    /// The columns whose headings name amounts of money.
+    pub money: Vec<MoneyCandidate>,
 }
 
-/// A column whose heading is that of a price.
+/// A column whose heading names an amount of money.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct PriceCandidate {
-    pub(crate) column: usize,
-    pub(crate) heading: PriceHeading,
+pub struct MoneyCandidate {
+    /// The column, from 0.
+    pub column: usize,
+    /// The meaning of its heading.
+    pub heading: MoneyHeading,
 }
 
 impl Candidates {
@@ -79,7 +82,7 @@ impl Candidates {
                 }
                 Some((is_loose, entry)) => ranked.push((entry.role, (is_loose, entry.group, entry.at), column)),
                 None => {
-                    prices.extend(PriceHeading::parse(&cell.text).map(|heading| PriceCandidate { column, heading }));
+                    prices.extend(MoneyHeading::parse(&cell.text).map(|heading| MoneyCandidate { column, heading }));
                 }
             }
         }
@@ -93,7 +96,7 @@ impl Candidates {
                 by_role.entry(role).or_default().push(column);
             }
         }
-        Self { by_role, prices }
+        Self { by_role, money: prices }
     }
 
     /// Reads a row of headings without settings.
@@ -102,7 +105,7 @@ impl Candidates {
     }
 
     /// Returns the columns that may have a role, the best first.
-    pub(crate) fn for_role(&self, role: ColumnRole) -> &[usize] {
+    pub fn for_role(&self, role: ColumnRole) -> &[usize] {
         self.by_role.get(&role).map_or(&[], Vec::as_slice)
     }
 
@@ -114,8 +117,8 @@ impl Candidates {
     }
 
     /// Returns whether a column may have any role.
-    pub(crate) fn contains(&self, column: usize) -> bool {
-        self.by_role.values().any(|it| it.contains(&column)) || self.prices.iter().any(|it| it.column == column)
+    pub fn contains(&self, column: usize) -> bool {
+        self.by_role.values().any(|it| it.contains(&column)) || self.money.iter().any(|it| it.column == column)
     }
 
     /// Returns the best column of each role.
@@ -135,7 +138,7 @@ impl Candidates {
 }
 
 /// Returns the role that a heading names, unless it is that of a price.
-pub(crate) fn role_of(heading: &str) -> Option<ColumnRole> {
+pub fn role_of(heading: &str) -> Option<ColumnRole> {
     look_up(heading).map(|(_, entry)| entry.role)
 }
 
@@ -149,7 +152,7 @@ pub(crate) fn first_choice(row: &Row, role: ColumnRole, is_free: impl Fn(usize) 
 }
 
 /// Returns the columns whose headings are in a list of the vocabulary.
-pub(crate) fn find_all<'r>(row: &'r Row, list: &'r str) -> impl Iterator<Item = usize> {
+pub fn find_all<'r>(row: &'r Row, list: &'r str) -> impl Iterator<Item = usize> {
     let is_listed = move |heading: &str| forms(heading).iter().any(|form| is_in(list, form));
     let short = row.filled().filter(|(_, cell)| cell.text.len() <= HEADING_SIZE_MAX);
     short
@@ -160,7 +163,7 @@ pub(crate) fn find_all<'r>(row: &'r Row, list: &'r str) -> impl Iterator<Item = 
 }
 
 /// Returns the first of [`find_all`].
-pub(crate) fn find(row: &Row, list: &str) -> Option<usize> {
+pub fn find(row: &Row, list: &str) -> Option<usize> {
     find_all(row, list).next()
 }
 
@@ -201,7 +204,7 @@ fn look_up(heading: &str) -> Option<(bool, VocabularyEntry)> {
         // A path of XML, such as `brand/name`, has no spaces and no other script.
         let is_translated = heading.contains(" / ") || heading.contains(" | ") || !fold(heading).is_ascii();
         let is_whole = known.len() == parts.len();
-        return (is_whole || (is_translated && PriceHeading::parse(heading).is_none())).then_some((!is_whole, *best));
+        return (is_whole || (is_translated && MoneyHeading::parse(heading).is_none())).then_some((!is_whole, *best));
     }
 
     // Two languages on two lines of a cell have only a space between them.
@@ -229,7 +232,7 @@ fn look_up_whole(heading: &str) -> Option<VocabularyEntry> {
 }
 
 /// Returns a heading as it is, without its currency, and without its brackets: "Stock (today)" is also "stock".
-pub(super) fn forms(heading: &str) -> [String; 4] {
+pub fn forms(heading: &str) -> [String; 4] {
     let without_currency = |text: &str| {
         let kept =
             split_words(text).filter(|word| !word.eq_ignore_ascii_case("in") && !word.eq_ignore_ascii_case("en"));

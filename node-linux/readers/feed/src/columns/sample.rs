@@ -11,7 +11,7 @@ use symphony_model::feed::ColumnRole;
 use super::{
     headings::Headings,
     lines::{self, Section},
-    shifted_cells::Shapes,
+    shapes::Shapes,
 };
 use crate::{
     cell::Row,
@@ -20,7 +20,7 @@ use crate::{
     refusal::Refusal,
     values::{
         currency, date,
-        price::{ParsedCell, has_digit},
+        money::{ParsedCell, has_digit},
     },
     vocabulary::is_total,
 };
@@ -36,7 +36,7 @@ const DATE_TRIALS_MAX: usize = 50;
 
 /// The first rows that have a label and a price; in a list without prices, those with a label.
 #[derive(Debug, Default)]
-pub(crate) struct Sample {
+pub struct Sample {
     /// The number of distinct rows.
     pub(crate) rows: usize,
     counts: Vec<Counts>,
@@ -44,40 +44,48 @@ pub(crate) struct Sample {
     hashes: BTreeMap<usize, Vec<Option<u64>>>,
     /// For each column that may be the price, each amount above 0.
     amounts: BTreeMap<usize, Vec<Option<f64>>>,
-    pub(crate) shapes: Shapes,
+    /// The lengths of the rows, and the shapes of their cells.
+    pub shapes: Shapes,
 }
 
 /// Numbers of cells in a column.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Counts {
+pub struct Counts {
     /// Cells that are not empty, on request, or errors.
-    pub(crate) filled: usize,
-    pub(crate) amounts: usize,
+    pub filled: usize,
+    /// Cells with an amount that is not struck out.
+    pub amounts: usize,
     /// The sum of those amounts.
-    pub(crate) sum: f64,
-    pub(crate) zeros: usize,
-    pub(crate) ones: usize,
+    pub sum: f64,
+    /// Amounts of 0.
+    pub zeros: usize,
+    /// Amounts of 1.
+    pub ones: usize,
     /// Amounts of 1, 10, 100 or 1,000.
-    pub(crate) tens: usize,
+    pub tens: usize,
     /// Amounts that are or may be above 3, like `1.000`.
-    pub(crate) large: usize,
-    pub(crate) fractions: usize,
+    pub large: usize,
+    /// Amounts that are not whole.
+    pub fractions: usize,
     /// Amounts with two decimal places.
-    pub(crate) cents: usize,
-    pub(crate) with_currency: usize,
-    pub(crate) with_digit: usize,
-    pub(crate) with_space: usize,
+    pub cents: usize,
+    /// Amounts that name a currency.
+    pub with_currency: usize,
+    /// Filled cells with a digit.
+    pub with_digit: usize,
+    /// Filled cells with a space.
+    pub with_space: usize,
     /// Cells that are the code or the sign of a currency.
-    pub(crate) currencies: usize,
+    pub currencies: usize,
     pub(crate) dates: usize,
     /// Amounts that may be dates in a spreadsheet, such as 46461.
-    pub(crate) serial_days: usize,
+    pub serial_days: usize,
     /// Dates such as `13/04/2027`.
     pub(crate) days_first: usize,
     /// Dates such as `04/13/2027`.
     pub(crate) months_first: usize,
     /// Cells that say `C`, which as a unit is 100.
-    pub(crate) roman_hundreds: usize,
+    pub roman_hundreds: usize,
     /// Formulas without a result.
     pub(crate) uncomputed: usize,
 }
@@ -89,7 +97,7 @@ impl Sample {
         let labels: Vec<_> = candidates.labels().chain(*group).chain(key.iter().copied()).collect();
         let keys = labels.iter().take(COMPARED_COLUMNS_MAX / 2).chain(variants).take(COMPARED_COLUMNS_MAX);
         let prices = candidates.for_role(ColumnRole::Price);
-        let compared = prices.iter().chain(candidates.prices.iter().map(|price| &price.column));
+        let compared = prices.iter().chain(candidates.money.iter().map(|price| &price.column));
         let mut sample = Self {
             hashes: keys.copied().chain(headings.attributes()).map(|column| (column, Vec::new())).collect(),
             amounts: compared.take(COMPARED_COLUMNS_MAX).map(|column| (*column, Vec::new())).collect(),
@@ -121,7 +129,8 @@ impl Sample {
         Ok(sample)
     }
 
-    pub(crate) fn counts(&self, column: usize) -> Counts {
+    /// Returns the statistics of a column.
+    pub fn counts(&self, column: usize) -> Counts {
         self.counts.get(column).copied().unwrap_or_default()
     }
 
@@ -131,7 +140,7 @@ impl Sample {
     }
 
     /// Returns the amounts of a column divided by those of another, for the rows that have both.
-    pub(crate) fn ratios(&self, column: usize, other: usize) -> Vec<f64> {
+    pub fn ratios(&self, column: usize, other: usize) -> Vec<f64> {
         let amounts = |column| self.amounts.get(&column).into_iter().flatten();
         amounts(column).zip(amounts(other)).filter_map(|(own, other)| Some((*own)? / (*other)?)).collect()
     }
@@ -169,7 +178,7 @@ impl Sample {
 
 impl Counts {
     /// Returns whether most cells are amounts, and not all of them 0.
-    pub(crate) fn has_prices(self) -> bool {
+    pub fn has_amounts(self) -> bool {
         (self.amounts > self.zeros && 2 * self.amounts >= self.filled) || self.uncomputed > 0
     }
 

@@ -28,7 +28,7 @@ use crate::{
     formats::table::{Table, View},
     refusal::{Refusal, quoted},
     remarks::Remarks,
-    values::price::{amount_of, has_amount},
+    values::money::{amount_of, has_amount},
     vocabulary::FREIGHT,
 };
 
@@ -51,7 +51,7 @@ pub(crate) struct ExaminedView {
 }
 
 /// What is kept of each sheet that seems to have prices.
-struct PricedSheet {
+struct FilledSheet {
     name: String,
     has_headings: bool,
     has_numbers: bool,
@@ -62,13 +62,13 @@ struct PricedSheet {
 }
 
 /// Returns the first rows of a sheet that have amounts; none if it seems to have no prices, as a cover.
-pub(crate) fn rows_with_prices(table: &mut Table, name: &str) -> Option<Vec<Row>> {
+pub(crate) fn rows_with_amounts(table: &mut Table, name: &str) -> Option<Vec<Row>> {
     let found = read(table, View::Sheet(name.to_owned()), &FeedSettings::default(), Evidence::KnownHeadings);
-    PricedSheet::from_view(&found)?;
+    FilledSheet::from_view(&found)?;
     // Next month's sheet may be prepared with prices of 0.
     let has_price = |row: &Row| {
         let Ok(headings) = &found.headings else { return has_amount(row) };
-        let mut amounts = headings.candidates.prices.iter().filter_map(|it| amount_of(row.cell(it.column)?));
+        let mut amounts = headings.candidates.money.iter().filter_map(|it| amount_of(row.cell(it.column)?));
         row.number > headings.row.number && amounts.any(|it| it.amount.approximate() > 0.0)
     };
     let rows: Vec<_> = found.rows.into_iter().filter(has_price).collect();
@@ -83,7 +83,7 @@ pub(crate) fn examine(
     memory: &FeedMemory,
     remarks: &mut Remarks,
 ) -> Result<Option<ExaminedView>, Refusal> {
-    if PricedSheet::from_view(&read(table, view.clone(), settings, Evidence::KnownHeadings)).is_none() {
+    if FilledSheet::from_view(&read(table, view.clone(), settings, Evidence::KnownHeadings)).is_none() {
         return Ok(None);
     }
     let found = choose(table, vec![view], settings, memory, remarks)?;
@@ -143,7 +143,7 @@ fn best_view(
     let mut sheets = Vec::new();
     for view in views {
         let found = read(table, view, settings, evidence);
-        sheets.extend(PricedSheet::from_view(&found));
+        sheets.extend(FilledSheet::from_view(&found));
         if best.as_ref().is_none_or(|best| found.score > best.score) {
             best = Some(found);
         }
@@ -161,7 +161,7 @@ fn best_view(
     }
 
     let hidden = if settings.sheet.is_none() { table.hidden_views() } else { Vec::new() };
-    let hidden = hidden.into_iter().filter_map(|view| PricedSheet::from_view(&read(table, view, settings, evidence)));
+    let hidden = hidden.into_iter().filter_map(|view| FilledSheet::from_view(&read(table, view, settings, evidence)));
     let hidden: Vec<_> = hidden.filter(|sheet| sheet.has_headings).map(|sheet| sheet.name).collect();
     if !hidden.is_empty() {
         remarks.note(format!("hidden sheets with prices are not read unless `sheet` names one: {}", quoted(hidden)));
@@ -197,7 +197,7 @@ fn read(table: &mut Table, view: View, settings: &FeedSettings, evidence: Eviden
     ExaminedView { view, rows, headings, left_out: Vec::new(), score, is_unreadable }
 }
 
-impl PricedSheet {
+impl FilledSheet {
     /// Returns none for a text, and for a sheet without prices, such as a cover.
     fn from_view(found: &ExaminedView) -> Option<Self> {
         let View::Sheet(name) = &found.view else { return None };
@@ -226,14 +226,14 @@ impl PricedSheet {
 }
 
 /// Returns the sheet with the goods; none if no sheet has headings.
-fn main_sheet<'s>(sheets: &'s [PricedSheet], memory: &FeedMemory) -> Result<Option<&'s str>, Refusal> {
-    let is_known_as_other = |sheet: &PricedSheet| match memory {
+fn main_sheet<'s>(sheets: &'s [FilledSheet], memory: &FeedMemory) -> Result<Option<&'s str>, Refusal> {
+    let is_known_as_other = |sheet: &FilledSheet| match memory {
         FeedMemory::New => false,
         FeedMemory::Items => !sheet.has_first_key,
         FeedMemory::Reading(last) => last.other_sheets.contains(&sheet.name),
     };
-    let is_small = |sheet: &PricedSheet| !sheet.has_numbers && sheet.priced_rows <= SMALL_SHEET_ROWS;
-    let reasons: [&dyn Fn(&PricedSheet) -> bool; 3] = [&is_known_as_other, &|sheet| is_freight(&sheet.name), &is_small];
+    let is_small = |sheet: &FilledSheet| !sheet.has_numbers && sheet.priced_rows <= SMALL_SHEET_ROWS;
+    let reasons: [&dyn Fn(&FilledSheet) -> bool; 3] = [&is_known_as_other, &|sheet| is_freight(&sheet.name), &is_small];
     let mut left: Vec<_> = sheets.iter().filter(|sheet| sheet.has_headings).collect();
     for gives_way in reasons {
         if !left.iter().all(|sheet| gives_way(sheet)) {
@@ -242,7 +242,7 @@ fn main_sheet<'s>(sheets: &'s [PricedSheet], memory: &FeedMemory) -> Result<Opti
     }
 
     // The goods may be on a sheet whose headings are not known.
-    let is_outdone = |sheet: &PricedSheet| {
+    let is_outdone = |sheet: &FilledSheet| {
         let mut unknown = sheets.iter().filter(|other| !other.has_headings);
         *memory == FeedMemory::New
             && unknown

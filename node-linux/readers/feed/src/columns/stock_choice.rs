@@ -124,9 +124,9 @@ fn has_order_lines(headings: &Headings, key: &Key, roles: &Roles) -> bool {
         if roles.get(&ColumnRole::Sku) == Some(&column) && key.columns().count() == 1 {
             // A supplier's "order number" is the article's, unless another column has that.
             let mut articles = headings.row.filled().filter(|(_, cell)| role_of(&cell.text) == Some(ColumnRole::Sku));
-            return headings.is_without_price && articles.any(|(other, _)| other != column);
+            return headings.is_plain && articles.any(|(other, _)| other != column);
         }
         // A price list may name its customer, or have an empty column to order in.
-        headings.is_without_price || (is_in_key && roles.get(&ColumnRole::Sku) != Some(&column))
+        headings.is_plain || (is_in_key && roles.get(&ColumnRole::Sku) != Some(&column))
     })
 }

@@ -6,7 +6,7 @@ use super::names;
 use crate::{
     cell::Cell,
     columns::roles::role_of,
-    values::price::has_digit,
+    values::money::has_digit,
     vocabulary::{QUANTITY, compact, is_in},
 };
 

@@ -63,8 +63,8 @@ impl OuterCurrency {
         nearest.retain(|it| it.distance(rows) == least);
         nearest.dedup_by_key(|it| it.cell.text.to_uppercase());
 
-        let is_without_price = settings.columns.get(&ColumnRole::Price).is_some_and(String::is_empty);
-        let is_settled = settings.currency.is_some() || is_without_price;
+        let is_plain = settings.columns.get(&ColumnRole::Price).is_some_and(String::is_empty);
+        let is_settled = settings.currency.is_some() || is_plain;
         (nearest.len() == 1 || !is_settled).then_some(Self { nearest })
     }
 

@@ -9,8 +9,8 @@ use crate::{
     cell::Row,
     columns::{key::ItemId, layout::Layout},
     formats::table::Table,
-    rows::{article::Article, parse::Outcome},
-    values::price::has_digit,
+    rows::outcome::{NoItem, Outcome},
+    values::money::has_digit,
 };
 
 /// The number of last items that are remembered.
@@ -29,7 +29,7 @@ pub(crate) struct EndFinder {
 
 impl EndFinder {
     /// Takes the next line.
-    pub(crate) fn add(&mut self, layout: &Layout, row: &Row, outcome: &Outcome<Article<'_>>) {
+    pub(crate) fn add(&mut self, layout: &Layout, row: &Row, outcome: &Outcome<'_>) {
         let last_cell = row.cell(row.width.saturating_sub(1));
         let places = last_cell.and_then(|cell| decimal_places(&cell.text));
         if row.number == layout.last_row {
@@ -41,10 +41,10 @@ impl EndFinder {
             // A file may end right after an article number.
             let is_number = matches!(row.cells.as_slice(), [cell] if has_digit(cell) && !cell.text.contains(' '));
             self.end = ListEnd {
-                has_footer: matches!(outcome, Outcome::Skipped(_)) && !is_number,
+                has_footer: matches!(outcome, Err(NoItem::Skipped(_))) && !is_number,
                 has_line_end: row.has_line_end,
                 is_short: Some(row.width) < self.width_min || lacks_places || row.fault.is_some(),
-                ends_in_price: layout.price_cells(row).any(|(column, _)| column + 1 == row.width),
+                ends_in_price: layout.money_cells(row).any(|(column, _)| column + 1 == row.width),
                 has_cents: places >= Some(2),
                 row: row.number,
                 quote: quote(row),
@@ -52,7 +52,7 @@ impl EndFinder {
             };
         }
 
-        if let Outcome::Item(article, _) = outcome {
+        if let Ok(article) = outcome {
             if self.last_items.len() == LAST_ITEMS {
                 self.last_items.pop_front();
             }

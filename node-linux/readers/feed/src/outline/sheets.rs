@@ -1,4 +1,4 @@
-//! Describes the sheets of a workbook that have prices, whether they are read or not.
+//! Describes the sheets of a workbook that have amounts, whether they are read or not.
 
 use std::collections::HashSet;
 
@@ -9,10 +9,10 @@ use crate::{
     cell::Row,
     columns::{layout::Context, sheets},
     formats::table::Table,
-    values::price::has_amount,
+    values::money::has_amount,
 };
 
-/// Returns the sheets that are `read`, and the visible ones with prices. `goods` are the [`labels`] of the first.
+/// Returns the sheets that are `read`, and the visible ones with amounts. `goods` are the [`labels`] of the first.
 pub(crate) fn describe(
     table: &mut Table,
     read: &[&str],
@@ -34,7 +34,7 @@ pub(crate) fn describe(
             sources.push(same.clone());
             continue;
         }
-        let Some(rows) = sheets::rows_with_prices(table, &name) else { continue };
+        let Some(rows) = sheets::rows_with_amounts(table, &name) else { continue };
 
         let own = labels(&rows);
         let has_same_goods = 2 * own.intersection(goods).count() > own.len();

@@ -8,23 +8,29 @@ use serde_json::{Value, json};
 use symphony_model::item::{Fingerprint, Item, Money};
 use symphony_model::lists::ItemSummary;
 
-use crate::columns::key::ItemId;
+use crate::{columns::key::ItemId, remarks::Doubt};
 
 /// The content of an item.
-pub(crate) struct Article<'r> {
+pub struct Article<'r> {
     pub(crate) id: ItemId,
     pub(crate) title: &'r str,
     pub(crate) url: &'r str,
-    pub(crate) fields: Fields<'r>,
+    /// The fields that are read so far.
+    pub fields: Fields<'r>,
+    /// What is doubtful about its row.
+    pub doubts: Vec<Doubt>,
 }
 
 /// The fields of an item, in the order of their names.
-pub(crate) struct Fields<'r>(Vec<(&'r str, Field<'r>)>);
+pub struct Fields<'r>(Vec<(&'r str, Field<'r>)>);
 
 /// The value of a field.
-pub(crate) enum Field<'r> {
+pub enum Field<'r> {
+    /// A text.
     Text(Cow<'r, str>),
+    /// An amount with its currency.
     Money(Money),
+    /// Any value of JSON.
     Other(Value),
 }
 
@@ -34,7 +40,7 @@ impl<'r> Fields<'r> {
     }
 
     /// Adds or replaces a field. It seeks the place from the end, so fields that come in order take one comparison each.
-    pub(crate) fn insert(&mut self, name: &'r str, field: Field<'r>) {
+    pub fn insert(&mut self, name: &'r str, field: Field<'r>) {
         let place = self.0.iter().rposition(|(other, _)| *other <= name);
         match place.and_then(|place| self.0.get_mut(place)) {
             Some((other, known)) if *other == name => *known = field,
@@ -48,7 +54,15 @@ impl<'r> Fields<'r> {
 }
 
 impl Article<'_> {
-    pub(crate) fn price(&self) -> Option<&Money> {
+    /// Adds a doubt if it applies.
+    pub fn doubt_if(&mut self, applies: bool, doubt: Doubt) {
+        if applies {
+            self.doubts.push(doubt);
+        }
+    }
+
+    /// Returns the amount in the field `price`, which only an application fills.
+    pub fn price(&self) -> Option<&Money> {
         if let Some(Field::Money(price)) = self.fields.get("price") { Some(price) } else { None }
     }
 

@@ -20,7 +20,7 @@ const MICROS: i64 = 1_000_000;
 
 /// The values that a number can have, in millionths.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Amount {
+pub struct Amount {
     with_point: Option<i64>,
     with_comma: Option<i64>,
 }
@@ -33,7 +33,7 @@ impl Amount {
     }
 
     /// Reads a number of a workbook.
-    pub(crate) fn from_number(text: &str) -> Option<Self> {
+    pub fn from_number(text: &str) -> Option<Self> {
         let value = read(text, Separator::Point)?;
         Some(Self { with_point: Some(value), with_comma: Some(value) })
     }
@@ -49,7 +49,7 @@ impl Amount {
     }
 
     /// Returns the separator if only one is possible.
-    pub(crate) fn separator(&self) -> Option<Separator> {
+    pub fn separator(&self) -> Option<Separator> {
         match (&self.with_point, &self.with_comma) {
             (Some(_), None) => Some(Separator::Point),
             (None, Some(_)) => Some(Separator::Comma),
@@ -58,7 +58,7 @@ impl Amount {
     }
 
     /// Returns its value for comparisons. With two possible values, it is the smaller one.
-    pub(crate) fn approximate(&self) -> f64 {
+    pub fn approximate(&self) -> f64 {
         match self.with_point.into_iter().chain(self.with_comma).min().unwrap_or_default() {
             micros if micros < 1 << f64::MANTISSA_DIGITS => micros as f64 / MICROS as f64,
             // A float cannot hold so many millionths, and the division would round a second time.
@@ -67,7 +67,7 @@ impl Amount {
     }
 
     /// Returns it as a whole number: with this separator if that fits, or else in the only way that gives one.
-    pub(crate) fn whole(&self, separator: Option<Separator>) -> Option<i64> {
+    pub fn whole(&self, separator: Option<Separator>) -> Option<i64> {
         let whole = |value: Option<i64>| value.filter(|micros| micros % MICROS == 0).map(|micros| micros / MICROS);
         match (separator, whole(self.with_point), whole(self.with_comma)) {
             (Some(Separator::Point), point, _) if self.with_point.is_some() => point,
@@ -77,7 +77,7 @@ impl Amount {
     }
 
     /// Returns the millionths with a separator; without one, the value that both give.
-    pub(crate) fn micros(self, separator: Option<Separator>) -> Option<i64> {
+    pub fn micros(self, separator: Option<Separator>) -> Option<i64> {
         match separator {
             Some(Separator::Point) => self.with_point,
             Some(Separator::Comma) => self.with_comma,

@@ -2,10 +2,10 @@
 
 use symphony_extract::locale::Sign;
 
-use super::price::{has_digit, sign_of};
+use super::money::{has_digit, sign_of};
 use crate::{
     cell::Cell,
-    vocabulary::{compact, is_in, is_unit, price_heading::split_words},
+    vocabulary::{compact, is_in, is_unit},
 };
 
 /// Longest name of a currency, in bytes.
@@ -26,7 +26,7 @@ const NAMES: [(&str, &str); 7] = [
 ];
 
 /// Returns the currency that is the whole text of a cell, apart from a unit as in `USD/m`.
-pub(crate) fn named_by(cell: &Cell) -> Option<Sign> {
+pub fn named_by(cell: &Cell) -> Option<Sign> {
     let text = cell.text.as_str();
     if text.len() > SIZE_MAX || has_digit(cell) {
         return None;
@@ -42,11 +42,6 @@ pub(crate) fn named_by(cell: &Cell) -> Option<Sign> {
     let lowercase = text.to_lowercase();
     let is_word = is_letter || sign.is_weak() || is_in("pen try mad bob cop", &lowercase);
     ((is_code || !is_word) && !is_in(OTHER_WORDS, &lowercase)).then_some(sign)
-}
-
-/// Returns the currency whose abbreviation ends a heading, as in "Fiyat (TL)".
-pub(crate) fn abbreviated_in(heading: &str) -> Option<Sign> {
-    split_words(heading).last().filter(|word| is_in("TL Ft Rs Rp RM kr lei", word)).and_then(Sign::whole)
 }
 
 fn code_of_name(text: &str) -> Option<&'static str> {

@@ -63,8 +63,9 @@ const SEASONS_AND_WEEKDAYS: &str =
 
 /// A date as a cell has it. `03/04/2027` has two meanings, and `13/04/2027` only one.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct WrittenDate {
-    pub(crate) day_first: Option<Date>,
+pub struct WrittenDate {
+    /// The day that it means with the day before the month.
+    pub day_first: Option<Date>,
     pub(crate) month_first: Option<Date>,
 }
 
@@ -73,7 +74,7 @@ pub(crate) struct WrittenDate {
 /// It records the earliest time at which such a comparison will have another result. If a sale starts tomorrow, that is
 /// the next midnight, and the same list must then be read again.
 #[derive(Debug)]
-pub(crate) struct Calendar {
+pub struct Calendar {
     now_ms: i64,
     next_change_ms: AtomicI64,
 }
@@ -85,7 +86,8 @@ impl From<Date> for WrittenDate {
 }
 
 impl WrittenDate {
-    pub(crate) fn meanings(self) -> impl Iterator<Item = Date> {
+    /// Returns the days that it may mean.
+    pub fn meanings(self) -> impl Iterator<Item = Date> {
         self.day_first.into_iter().chain(self.month_first)
     }
 }
@@ -105,11 +107,12 @@ impl Calendar {
 
     /// Returns the whole days from now to a day. Unlike `has_begun`, this records no time at which to read the list
     /// again.
-    pub(crate) fn days_until(&self, day: Date) -> i64 {
+    pub fn days_until(&self, day: Date) -> i64 {
         (day.midnight().assume_utc().unix_timestamp() * 1000).saturating_sub(self.now_ms) / DAY_MS
     }
 
-    pub(crate) fn is_near(&self, day: Date) -> bool {
+    /// Returns whether a day is within a few years of today.
+    pub fn is_near(&self, day: Date) -> bool {
         self.days_until(day).abs() <= NEAR_DAYS_MAX
     }
 
@@ -124,7 +127,7 @@ impl Calendar {
 }
 
 /// Returns the dates with a day, a month and a year in a text. Times of day are ignored.
-pub(crate) fn find_all(text: &str) -> Vec<WrittenDate> {
+pub fn find_all(text: &str) -> Vec<WrittenDate> {
     let mut dates = Vec::new();
     if text.len() > TEXT_SIZE_MAX || !text.bytes().any(|byte| byte.is_ascii_digit()) {
         return dates;
@@ -142,13 +145,13 @@ pub(crate) fn find_all(text: &str) -> Vec<WrittenDate> {
 }
 
 /// Returns the dates in a cell of a column of dates, where `20270315` is one too.
-pub(crate) fn in_column(text: &str) -> Vec<WrittenDate> {
+pub fn in_column(text: &str) -> Vec<WrittenDate> {
     let compact = || date(text.get(..4)?, text.get(4..6)?, text.get(6..).filter(|day| day.len() == 2)?);
     compact().map_or_else(|| find_all(text), |day| vec![day.into()])
 }
 
 /// Returns the day that a spreadsheet has saved as a number, such as `46461` or `46461.25` for 15 March 2027.
-pub(crate) fn from_serial(text: &str) -> Option<Date> {
+pub fn from_serial(text: &str) -> Option<Date> {
     let (days, time) = text.split_once(['.', ',']).unwrap_or((text, ""));
     let days = days.parse().ok().filter(|days| SERIALS.contains(days) && time.bytes().all(|it| it.is_ascii_digit()))?;
     Date::from_julian_day(SERIAL_EPOCH_JULIAN_DAY + days).ok()

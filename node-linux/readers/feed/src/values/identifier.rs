@@ -11,7 +11,7 @@ use crate::{
 const ERRORS: [&str; 7] = ["#N/A", "#NV", "#N/D", "#N/B", "#N/DISP", "#Н/Д", "#NA"];
 
 /// Returns the text of an identifier, unless a spreadsheet has damaged it.
-pub(crate) fn intact(cell: &Cell) -> Result<&str, String> {
+pub fn intact(cell: &Cell) -> Result<&str, String> {
     let text = cell.text.as_str();
     let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'.' | b','));
     let is_rounded = |(digits, power): (&str, &str)| {
@@ -47,7 +47,7 @@ fn lost_digits(text: &str) -> String {
 }
 
 /// Returns the digits of a GTIN; none for a filler such as `-` or `0`.
-pub(crate) fn gtin(cell: &Cell) -> Result<Option<String>, String> {
+pub fn gtin(cell: &Cell) -> Result<Option<String>, String> {
     let text = intact(cell)?;
     let digits = text
         .trim_end_matches(".00")

@@ -8,7 +8,7 @@ use symphony_model::number::{ColumnContent, Notation, NumberColumn, NumberText, 
 
 pub(crate) use self::separator::{Hints, Separators};
 use self::{content::ContentSigns, separator::Cells, unit::UnitCounts};
-use super::{price::has_digit, stock};
+use super::{money::has_digit, stock};
 use crate::{cell::Cell, vocabulary::hint::NumberHeading};
 
 /// Counts the notations in a column.

@@ -34,7 +34,7 @@ use symphony_model::{
 use super::{
     amount::Amount,
     date::{self, Calendar},
-    price::has_digit,
+    money::has_digit,
 };
 use crate::{
     cell::Cell,

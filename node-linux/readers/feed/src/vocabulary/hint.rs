@@ -5,13 +5,15 @@
 
 use super::{
     CODES, MEASURES, QUANTITY, is_in,
-    price_heading::{PriceHeading, PriceKind, currency_in, denies_price, words},
+    money_heading::{MoneyHeading, denies_price, kind::MoneyKind},
+    words::{currency_in, words},
 };
 
 /// Longest heading that is read, in bytes.
 const HEADING_SIZE_MAX: usize = 120;
 
-const PRICE: &str = "price* prc pricing preis* prix prijs* precio* prezz* preco* cen cena ceny cene cijen* цен* цін* \
+/// Words for a price.
+pub const PRICE: &str = "price* prc pricing preis* prix prijs* precio* prezz* preco* cen cena ceny cene cijen* цен* цін* \
     праис *pris priser *hinta hinnat hind kaina ar ara *egysegar listaar pret pretul fiyat* harga gia presyo τιμη* *价* *價* \
     *価* *値段* *가격* 단가 판매가 *ราคา* *سعر* قیمت מחיר मूल्य cost costs coste costo custo cout kosten koszt tarif* стоим* \
     вартість rrp srp msrp mrp pvp uvp ek vk";
@@ -81,7 +83,7 @@ const PARTY: &str = "supplier* vendor* manufactur* customer* client* store* shop
     kunde* fournisseur* fabrica* proveedor* fornitore fornecedor producent* dostawc* поставщ* производит* виробн*";
 
 /// Subjects that are neither the article itself nor its price.
-const OTHER_SUBJECTS: &str = "categ* kateg* катег* *group *gruppe *grupp grup* групп* famil* class* brand* marke marque \
+pub const OTHER_SUBJECTS: &str = "categ* kateg* катег* *group *gruppe *grupp grup* групп* famil* class* brand* marke marque \
     marca marka merk бренд* parent* related replace* alternat* old image* img photo* foto* picture* bild* file* фото* \
     color* colour* farb* couleur kolor* цвет* size* date* datum \
     fecha data дата year* time* hs hsn ncm taric customs zoll* country origin* location* bin shelf note* remark* \
@@ -91,7 +93,7 @@ const OTHER_SUBJECTS: &str = "categ* kateg* катег* *group *gruppe *grupp gr
     pant pantti statiegeld consigne kaucja korting desconto sleva alennus iskonto indirim disc *steuer* surcharge duty";
 
 /// The other subjects that are measured.
-const DIMENSIONS: &str = "*weight* wt *gewicht* poids peso waga вес масса вага paino vikt vekt vaegt hmotnost suly agirlik \
+pub const DIMENSIONS: &str = "*weight* wt *gewicht* poids peso waga вес масса вага paino vikt vekt vaegt hmotnost suly agirlik \
     berat *重量* length width height depth lange breite hohe volum* dimension* *temperatur* temp celsius fahrenheit";
 
 /// Further subjects, which also stand in headings of prices, as in "Cost per pack with tax".
@@ -100,22 +102,30 @@ const QUANTITIES: &str = "qty quantit* *menge anzahl cantidad aantal antal ilosc
 
 /// What the words of a heading say about its column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Hint {
+pub enum Hint {
+    /// An amount of money.
     Price,
     /// A price, unless another column is.
     Amount,
+    /// An EAN or a similar number.
     Gtin,
+    /// An article number.
     Sku,
     /// A code, perhaps of the article.
     Code,
+    /// The name of the article.
     Name,
+    /// A longer text about the article.
     Description,
     /// The article's name or its number.
     Article,
+    /// The stock.
     Stock,
+    /// The URL of the article.
     Url,
     /// Something that has no role, such as a weight or a brand.
     Other,
+    /// No word is known.
     Unknown,
 }
 
@@ -145,7 +155,7 @@ impl NumberHeading {
         let begins_with_code = words(heading).first().is_some_and(|word| is_in(LEADING_CODE, word));
         let has = |list| has_any(&last_words, list);
 
-        let is_price = Hint::from_heading(heading) == Hint::Price && (has(PRICE) || price_heading(heading).is_some());
+        let is_price = Hint::from_heading(heading) == Hint::Price && (has(PRICE) || money_heading(heading).is_some());
         if begins_with_code || [CODES, CODE, NUMBER, SKU, GTIN].into_iter().any(has) {
             Self::Code
         } else if is_price || [AMOUNT, DIMENSIONS, MEASURES, QUANTITY].into_iter().any(has) {
@@ -157,7 +167,8 @@ impl NumberHeading {
 }
 
 impl Hint {
-    pub(crate) fn from_heading(heading: &str) -> Self {
+    /// Reads a heading word by word.
+    pub fn from_heading(heading: &str) -> Self {
         if heading.len() > HEADING_SIZE_MAX {
             return Self::Other;
         }
@@ -191,23 +202,13 @@ impl Hint {
 }
 
 /// Returns the meaning of a heading with [`Hint::Price`], if all of its words are understood.
-pub(crate) fn price_heading(heading: &str) -> Option<PriceHeading> {
-    let parsed = PriceHeading::parse(&translated(heading)).filter(|it| it.kind != PriceKind::Other)?;
-    Some(PriceHeading { sign: currency_in(heading), ..parsed })
-}
-
-/// Returns whether a column of currencies with this heading may be about something else than the price.
-pub(crate) fn qualifies_currency(heading: &str) -> bool {
-    let mut words = words(heading);
-    words.retain(|word| !is_in("currency price preis prix precio", word));
-    let other_prices = "list retail purchase base home local";
-    let properties =
-        "manufactur* make maker mfr hersteller fabrica* producent производит* lang language palet* pallet* format";
-    [PRICE, OTHER_SUBJECTS, DIMENSIONS, other_prices, properties].into_iter().any(|list| has_any(&words, list))
+pub(crate) fn money_heading(heading: &str) -> Option<MoneyHeading> {
+    let parsed = MoneyHeading::parse(&translated(heading)).filter(|it| it.kind != MoneyKind::Other)?;
+    Some(MoneyHeading { sign: currency_in(heading), ..parsed })
 }
 
 /// Returns whether one of some folded words is in a list of patterns.
-pub(crate) fn has_any(words: &[String], patterns: &str) -> bool {
+pub fn has_any(words: &[String], patterns: &str) -> bool {
     words.iter().any(|word| matches_any(word, patterns))
 }
 
@@ -224,8 +225,8 @@ pub(crate) fn matches_any(word: &str, patterns: &str) -> bool {
     })
 }
 
-/// Returns the heading of a price in words that [`PriceHeading`] knows. A compound stays, because it says more.
-pub(crate) fn translated(heading: &str) -> String {
+/// Returns the heading of a price in words that [`MoneyHeading`] knows. A compound stays, because it says more.
+pub fn translated(heading: &str) -> String {
     const PLAIN_PRICE: &str = "prc pris hinta hind kaina ar ara pret fiyat fiyati harga gia cijena τιμη 价格 单价 價格 単価 価格 \
                                가격 단가 ราคา السعر سعر قیمت מחיר";
     let english = |word: String| {

@@ -2,29 +2,11 @@
 //!
 //! They never divide a price, because the divisor depends on the currency or on another cell. They cause a question.
 
-use super::{compact, is_in, price_heading::words};
+use super::{compact, is_in, words::words};
 use crate::refusal::{Refusal, excerpt};
 
 /// Members of JSON that exist only beside such amounts.
 const MARKERS: &str = "centamount divisor currencyminorunit minorunit minorunits fractiondigits";
-
-/// Words for the unit, in the heading of a price.
-const UNITS: &str =
-    "micro micros microunits millionths milli millis millicents mills nanos minor subunit subunits fractional cents";
-
-/// Parts of a heading that leave no doubt about the unit.
-const CLEAR_UNITS: &str = "priceminor amountminor minorunit subunit smallestunit smallestcurrencyunit \
-                           smallestdenomination lowestdenomination";
-
-/// Words that leave no doubt either.
-const CLEAR_WORDS: &str = "micros millionths paise paisa kopecks kopeks satang halalas pennies";
-
-/// Ends of a heading that name the factor.
-const FACTORS: &str = "_x100 X100 _x1000 X1000 _x10000 _times_100 _e2 _e4 _e5 _e6";
-
-/// The members of Stripe and Square, whose amounts are in minor units. The spelling counts: Xero's `UnitAmount` is not.
-const API_HEADINGS: &str = "unit_amount unitAmount unit_amount_decimal unitAmountDecimal price_money priceMoney \
-                            PriceMoney amount_money amountMoney";
 
 /// Words for the place of the decimal point, beside one of [`MONEY`].
 const SCALES: &str = "scale precision exponent decimals digits places multiplier divisor";
@@ -32,9 +14,6 @@ const MONEY: &str = "price prices currency amount money";
 
 /// Whole names for the same.
 const BARE_SCALES: &str = "exponent decimals decimalplaces";
-
-/// Words for a copy of the price that is written for people.
-const FORMATTED: &str = "formatted display displayed pretty text label string";
 
 /// Texts for the unit, in a member whose name ends with one of [`UNIT_NAMES`].
 const UNIT_TEXTS: [&str; 7] = ["cent", "cents", "micros", "minor", "minor_unit", "minor_units", "pence"];
@@ -55,25 +34,8 @@ pub(crate) fn is_stated_in(heading: &str, text: &str) -> bool {
         && words(heading).last().is_some_and(|name| UNIT_NAMES.contains(&name.as_str()))
 }
 
-/// Returns whether the heading of a price names such a unit, as `amountMicros` does.
-pub(crate) fn names_unit(heading: &str) -> bool {
-    words(heading).iter().any(|word| is_in(UNITS, word) || word.ends_with("micros"))
-        || names_unit_clearly(heading)
-        || FACTORS.split(' ').any(|factor| heading.ends_with(factor) && !heading.contains(' '))
-        || API_HEADINGS.split(' ').any(|known| heading.trim_end_matches("/amount").ends_with(known))
-}
-
-/// Returns whether even an amount such as `2550.00` counts a small unit under this heading.
-pub(crate) fn names_unit_clearly(heading: &str) -> bool {
-    let compact = compact(heading);
-    // "Price per smallest unit" is for one piece of a pack.
-    let words = words(heading);
-    let has = |list| words.iter().any(|word| is_in(list, word));
-    has(CLEAR_WORDS) || (!has("per") && CLEAR_UNITS.split(' ').any(|unit| compact.contains(unit)))
-}
-
 /// Returns whether a column may say where the decimal point of the prices is, as `currency/exponent` does.
-pub(crate) fn names_scale(heading: &str) -> bool {
+pub fn names_scale(heading: &str) -> bool {
     let words = words(heading);
     let has = |list| words.iter().any(|word| is_in(list, word));
     let last_name = heading.rsplit('/').next().unwrap_or_default();
@@ -82,13 +44,8 @@ pub(crate) fn names_scale(heading: &str) -> bool {
     (has(SCALES) && has(MONEY)) || is_in(BARE_SCALES, &compact(last_name)) || is_divisor
 }
 
-/// Returns whether a column may repeat the price for people, as `price/formatted` does.
-pub(crate) fn names_formatted_price(heading: &str) -> bool {
-    words(heading).iter().any(|word| is_in(FORMATTED, word))
-}
-
 /// Returns the refusal that asks for the unit. `heading` is the sign.
-pub(crate) fn question(heading: &str) -> Refusal {
+pub fn question(heading: &str) -> Refusal {
     let is_in_millionths = ["micro", "millionth", "e6"].iter().any(|word| compact(heading).contains(word));
     let (unit, divisor) =
         if is_in_millionths { ("millionths", 1_000_000) } else { ("cents or another small unit", 100) };

@@ -1,6 +1,6 @@
-//! Reads small lists that a test writes in one line.
+//! Reads small lists that a test writes in one line. The tests of applications use this too, with their own `APPLICATION`.
 
-// Each test uses some of the helpers.
+#![allow(dead_code, reason = "each program of tests uses some of the helpers")]
 
 use std::ops::ControlFlow;
 
@@ -29,8 +29,14 @@ pub(crate) fn read_at(list: &str, mut settings: Value, memory: &FeedMemory, now_
     settings["path"] = json!("*");
     settings.as_object_mut().unwrap().entry("currency").or_insert(json!("EUR"));
     let settings = serde_json::from_value(settings).unwrap();
-    let (report, mut list) =
-        check_changes(list.replace('|', "\n").into(), &settings, memory, now_ms, StoredItems::default);
+    let (report, mut list) = check_changes(
+        crate::APPLICATION,
+        list.replace('|', "\n").into(),
+        &settings,
+        memory,
+        now_ms,
+        StoredItems::default,
+    );
     let has_damaged_key = list.as_mut().is_some_and(|list| !list.take_sample().keyless.is_empty());
     let items = list.map(|list| all_items(list, &report)).unwrap_or_default();
     Read { report, items, has_damaged_key }

@@ -1,4 +1,5 @@
-//! Builds files of each format around their contents, and reads them. The fuzz target `lists` uses this, too.
+//! Builds files of each format around their contents, and reads them. The tests of applications and the fuzz target
+//! `lists` use this too, with their own `APPLICATION`.
 
 // Helpers of tests may panic, and each test uses some of them.
 #![allow(clippy::unwrap_used, dead_code)]
@@ -20,7 +21,7 @@ const LINKS: &[u8] = br#"<Relationship Id="a" Type="/worksheet" Target="a.xml"/>
 
 /// Reads a file, and checks that its report counts its items.
 pub(crate) fn read_with(content: Vec<u8>, settings: &FeedSettings, scope: Scope) -> (ListReport, Vec<Item>) {
-    let (report, list) = check(content.into(), settings, scope);
+    let (report, list) = check(crate::APPLICATION, content.into(), settings, scope);
     let mut items = Vec::new();
     assert_eq!(list.is_none(), report.refusal.is_some());
     if let Some(mut list) = list.filter(|_| scope == Scope::Whole) {

@@ -25,7 +25,7 @@ use symphony_model::{
     records::FileState,
 };
 use symphony_notify::{
-    Notices,
+    Notices, Phrasing,
     preferences::{General, MailServer},
     sample,
 };
@@ -64,13 +64,15 @@ pub type Preview = for<'a> fn(
     Option<&'a ProgressSender>,
 ) -> BoxFuture<'a, Result<SitePreview, String>>;
 
-/// The scraper's client, so that the same rules hold for all requests to shops and suppliers.
+/// What the program lends a manager. With the scraper's client, the same rules hold for all requests to other people's servers.
 #[derive(Clone, Copy)]
 pub struct Fetchers {
     /// Fetches the list of a feed with a `url`.
     pub download: Download,
     /// Reads a site before it is saved, if no scraper does.
     pub preview: Preview,
+    /// Returns the application's words for a test alert.
+    pub phrasing: fn() -> Arc<dyn Phrasing>,
     /// Whether the scraper runs in this process, so that `preview` sees the same.
     pub is_beside_scraper: bool,
 }
@@ -195,7 +197,15 @@ async fn send(
     };
     let mail = mailer.as_ref().map_err(String::as_str);
     let pages = config.web.public_url.clone().or(general.and_then(|general| general.public_url));
-    match sample::send(mail, tls, &Notices::new(&pages.unwrap_or_default()), &channels, None).await {
+    match sample::send(
+        mail,
+        tls,
+        &Notices::new(&pages.unwrap_or_default(), (previews.fetchers.phrasing)()),
+        &channels,
+        None,
+    )
+    .await
+    {
         Ok(outcome) => Ok(Json(SentSample { outcome })),
         Err(reason) => Err(Problem::new(StatusCode::FAILED_DEPENDENCY).with_detail(reason)),
     }

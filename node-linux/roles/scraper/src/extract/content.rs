@@ -15,14 +15,14 @@ pub(crate) struct PageContent {
     pub(crate) items: Vec<FoundItem>,
     /// Links to follow, without duplicates, in the order of the page.
     pub(crate) links: Vec<Url>,
-    /// The pages of the variants of its product, if it has a place for such links.
+    /// The pages of the variants of its item, if it has a place for such links.
     pub(crate) variants: Option<Vec<Url>>,
     /// Links to the next page.
     pub(crate) next: Vec<Url>,
     /// Whether a button such as "Load more" continues the page, and no link does.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_load_more: bool,
-    /// Whether `links` has all links that may lead to products.
+    /// Whether `links` has all links that may lead to items.
     pub(crate) explored: bool,
     /// Target of a `meta` element that redirects. The page has no other content then.
     pub(crate) refresh: Option<Url>,

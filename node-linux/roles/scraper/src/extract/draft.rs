@@ -9,24 +9,27 @@ use super::fields::as_text;
 
 /// The values of an item, before it has an id.
 #[derive(Default)]
-pub(super) struct Draft {
-    pub(super) fields: BTreeMap<String, Value>,
+pub struct Draft {
+    /// The values by the names of their fields.
+    pub fields: BTreeMap<String, Value>,
     /// What tells it from the other items of its page. It is appended to the URL, if there is no key.
-    pub(super) suffix: String,
-    /// Other suffixes under which it may be stored. That of a product in a list is empty.
-    pub(super) former_suffixes: Vec<String>,
+    pub suffix: String,
+    /// Other suffixes under which it may be stored. That of an item in a list is empty.
+    pub former_suffixes: Vec<String>,
     /// Its suffix while other variants share its identifier.
-    pub(super) refined_suffix: Option<String>,
+    pub refined_suffix: Option<String>,
     /// Whether it is one of several variants.
-    pub(super) is_variant: bool,
+    pub is_variant: bool,
     /// Whether the URL selects this variant.
-    pub(super) is_named: bool,
+    pub is_named: bool,
     /// What release 0.1 may have read as its key.
-    pub(super) released_keys: Vec<String>,
+    pub released_keys: Vec<String>,
     /// Its own page, if that is another.
-    pub(super) page: Option<Url>,
-    pub(super) lacks_required: bool,
-    pub(super) doubts: Vec<String>,
+    pub page: Option<Url>,
+    /// Whether a required field has no value.
+    pub lacks_required: bool,
+    /// Sentences about values that may be wrong.
+    pub doubts: Vec<String>,
 }
 
 impl Draft {

@@ -123,7 +123,7 @@ impl<'a> FieldReader<'a> {
 }
 
 /// Returns a URL as the value of a field.
-pub(super) fn url_value(url: &Url) -> Value {
+pub fn url_value(url: &Url) -> Value {
     Value::String(without_tracking(url).to_string())
 }
 

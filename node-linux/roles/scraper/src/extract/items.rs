@@ -1,17 +1,11 @@
 //! Finds the items of a page, and gives them ids and titles.
 
-use symphony_extract::{
-    html::Unreadable,
-    locale::Locale,
-    product::{self, Products},
-    text::TEXT_MAX,
-};
+use symphony_extract::{html::Unreadable, locale::Locale, text::TEXT_MAX};
 use symphony_model::{item::Item, page_url::without_tracking};
 use url::Url;
 
 use super::{
     Request,
-    automatic::{self, Languages},
     document::{Document, Part},
     draft::Draft,
     fields::FieldReader,
@@ -20,7 +14,8 @@ use super::{
 };
 use crate::{
     extract::content::{FoundItem, PageContent, Placement},
-    hash::Hash128,
+    hash::{Hash128, PageId},
+    page_reader::{Completion, Page, PageReading},
     plan::Mode,
     urls::{is_same_site, with_origin},
 };
@@ -35,41 +30,52 @@ pub(super) const ITEMS_SIZE_MAX: usize = 4 * 1024 * 1024;
 pub(super) fn collect(request: &Request<'_>, document: &Document, content: &mut PageContent) -> Result<(), Unreadable> {
     let plan = request.plan;
     let locale = document.locale(request);
-    let products = match &document.html {
-        Some(html) if plan.is_automatic() => {
-            product::read_with(html, request.url, &locale, plan.product_options(), document.deadline)?
+    let reading = match &document.html {
+        Some(html) if plan.is_automatic() || plan.lists_amounts => {
+            let Request { url, page_url, .. } = *request;
+            let page = Page { plan, url, page_url, html, locale: &locale, deadline: document.deadline };
+            plan.reader.read_page(&page)?
         }
-        _ => Products::default(),
+        _ => PageReading::default(),
     };
+    let PageReading { drafts, complete, variant_pages, languages, warnings, explanation, amounts } = reading;
 
-    if let Some(explanations) = plan.explanations.as_ref().filter(|_| !products.explanation.is_empty()) {
+    if let Some(explanations) = plan.explanations.as_ref().filter(|_| !explanation.is_empty()) {
         let title = format!("Candidates on {}", request.page_url);
         // The preview may have ended.
-        let _ = explanations.send([title].into_iter().chain(products.explanation.iter().cloned()).collect());
+        let _ = explanations.send([title].into_iter().chain(explanation).collect());
     }
-    if let Some(html) = document.html.as_ref().filter(|_| plan.lists_amounts) {
-        content.amounts = product::shown_amounts(html, request.url, &locale, document.deadline)?;
-    }
-    content.doubts.extend(products.omissions.iter().cloned());
-    content.variants = automatic::variant_pages(request, &products);
-    let canonical = canonical(request, document);
-    let languages = Languages::new(request, &products);
-    let mut page = ItemCollector { request, document, content, canonical, languages, size: 0 };
-    if plan.mode == Mode::Automatic {
-        for draft in automatic::drafts(request, products) {
-            let placement = if draft.page.is_some() { Placement::Mentioned } else { Placement::Page };
-            if !page.add(draft, placement) {
-                break;
-            }
-        }
-        return Ok(());
-    }
+    content.amounts = amounts;
+    content.doubts.extend(warnings);
+    content.variants = variant_pages;
 
-    add_selected(&mut page, &locale, &products)
+    let mut page = ItemCollector {
+        request,
+        document,
+        content,
+        canonical: canonical(request, document),
+        translations: languages.others.iter().map(PageId::from_url).collect(),
+        is_translation: languages.is_translation,
+        size: 0,
+    };
+    if plan.mode != Mode::Automatic {
+        return add_selected(&mut page, &locale, complete);
+    }
+    for draft in drafts {
+        let placement = if draft.page.is_some() { Placement::Mentioned } else { Placement::Page };
+        if !page.add(draft, placement) {
+            break;
+        }
+    }
+    Ok(())
 }
 
 /// Adds the items that the site's selectors find.
-fn add_selected(page: &mut ItemCollector<'_>, locale: &Locale<'_>, products: &Products) -> Result<(), Unreadable> {
+fn add_selected(
+    page: &mut ItemCollector<'_>,
+    locale: &Locale<'_>,
+    complete: Option<Completion<'_>>,
+) -> Result<(), Unreadable> {
     let plan = page.request.plan;
     let document = page.document;
     let parts: Vec<Part<'_>> = match &plan.item {
@@ -101,8 +107,8 @@ fn add_selected(page: &mut ItemCollector<'_>, locale: &Locale<'_>, products: &Pr
                 draft.released_keys = released_keys(&reader, field, part);
             }
         }
-        if plan.mode == Mode::Both {
-            automatic::complete(plan, &mut draft, products, parts.len() == 1);
+        if let Some(complete) = &complete {
+            complete(&mut draft, parts.len() == 1);
         }
         if !page.add(draft, placement) {
             break;
@@ -118,7 +124,10 @@ struct ItemCollector<'a> {
     document: &'a Document,
     content: &'a mut PageContent,
     canonical: Option<Url>,
-    languages: Languages,
+    /// The page in its other languages.
+    translations: Vec<PageId>,
+    /// Whether one of the `translations` is preferred to this page.
+    is_translation: bool,
     /// Bytes of the items.
     size: usize,
 }
@@ -171,8 +180,8 @@ impl ItemCollector<'_> {
             refined: refined.map(|suffix| Hash128::from_key(&plan.id, &format!("{page_url}{suffix}"))),
             is_variant: draft.is_variant,
             is_named: draft.is_named,
-            translations: if placement == Placement::Page { self.languages.others.clone() } else { Vec::new() },
-            is_translation: placement == Placement::Page && self.languages.is_translation,
+            translations: if placement == Placement::Page { self.translations.clone() } else { Vec::new() },
+            is_translation: placement == Placement::Page && self.is_translation,
             item: Item {
                 id: id.to_string(),
                 site: plan.name.clone(),
@@ -193,7 +202,7 @@ impl ItemCollector<'_> {
         true
     }
 
-    /// Returns the field that the setting `title` names, the name of a product, or the title of the page.
+    /// Returns the field that the setting `title` names, the automatic field `name`, or the title of the page.
     fn title(&self, draft: &Draft) -> String {
         let plan = self.request.plan;
         match (&plan.title, plan.mode) {

@@ -1,11 +1,12 @@
 use serde_json::{Value, json};
 use symphony_config::Site;
-use symphony_model::item::Item;
+use symphony_model::{item::Item, run::product::ExpectedProduct};
 
 use super::*;
 use crate::{
     extract::content::{FoundItem, Obstacle},
     hash::Hash128,
+    page_reader::{CrawlCheck, Draft, LinkFilter, Page, PageReader, PageReading, SelectorsOnly},
 };
 
 const PAGE: &str = r#"<!doctype html><title> The  page </title><base href="/shop/">
@@ -16,8 +17,12 @@ const PAGE: &str = r#"<!doctype html><title> The  page </title><base href="/shop
     <li class=item><b>No key</b><i>£5</i></li><li class=item id=c><i>£6</i></li></ul>"#;
 
 fn content(toml: &str, url: &str, body: &str) -> PageContent {
+    content_with(&SelectorsOnly, toml, url, body)
+}
+
+fn content_with(reader: &'static dyn PageReader, toml: &str, url: &str, body: &str) -> PageContent {
     let site: Site = toml::from_str(&format!("name='s'\nstart=['{url}']\n{toml}")).unwrap();
-    let plan = SitePlan::compile(&site).unwrap();
+    let plan = SitePlan::compile(&site, reader).unwrap();
     let url = Url::parse(url).unwrap();
     let page = FetchedPage::new(body.into(), None);
     let request = Request { plan: &plan, url: &url, page_url: &url, explore: true, scraped_at_ms: 7 };
@@ -168,18 +173,6 @@ fn a_field_can_be_a_list_and_can_be_cut_out() {
 }
 
 #[test]
-fn automatic_fields_are_added_to_selectors_only_on_request() {
-    let body = r#"<h1>Own name</h1><script type="application/ld+json">{"@type": "Product", "name": "Mug", "sku": "M1",
-                  "offers": {"price": "4.5", "priceCurrency": "EUR"}}</script>"#;
-    assert_eq!(fields("fields.name={selector='h1'}", body), json!([{"name": "Own name"}]));
-    assert_eq!(
-        fields("auto=true\nfields.name={selector='h1'}", body),
-        json!([{"name": "Own name", "sku": "M1", "price": {"amount": "4.50", "currency": "EUR"},
-                "_sources": {"name": "selector", "sku": "json-ld", "price": "json-ld"}}])
-    );
-}
-
-#[test]
 fn a_site_without_settings_follows_no_link_that_acts_or_leaves() {
     let links = [
         "/shoes?page=2",
@@ -245,40 +238,49 @@ fn only_a_value_that_may_be_wrong_gives_a_doubt() {
     }
 }
 
-#[test]
-fn a_product_page_leads_only_to_pages_like_itself() {
-    let body = r#"<script type="application/ld+json">{"@type": "Product", "name": "Mug", "offers": {"price": 4}}</script>
-                  <h1>Mug</h1><a href=cup>1</a><a href=/product/jug>2</a><a href=/help/returns>3</a>"#;
-    let page = content("", "http://h.example/kitchen/mug", body);
-    assert_eq!(urls(&page.links), ["http://h.example/kitchen/cup", "http://h.example/product/jug"]);
-}
+/// Finds one item on each page, and refuses the links with the text "No".
+struct OneItem;
 
-const PICKED: &str = "products_only=true\nauto=true\nfields.price={selector='.pick',type='money'}";
+impl PageReader for OneItem {
+    fn read_page<'a>(&self, _: &Page<'a>) -> Result<PageReading<'a>, Unreadable> {
+        let draft = Draft { suffix: "#new".to_owned(), former_suffixes: vec!["#old".to_owned()], ..Draft::default() };
+        let complete = |draft: &mut Draft, is_alone| drop(draft.fields.insert("alone".to_owned(), json!(is_alone)));
+        Ok(PageReading { drafts: vec![draft], complete: Some(Box::new(complete)), ..PageReading::default() })
+    }
 
-#[test]
-fn a_hint_keeps_the_id_of_the_item() {
-    for offers in [json!({"price": 40}), json!([{"sku": "A", "price": 40}, {"sku": "B", "price": 50}])] {
-        let data = json!({"@type": "Product", "name": "Lamp", "offers": offers});
-        let page = format!("<script type=application/ld+json>{data}</script><h1>Lamp</h1><p>€40<p class=pick>€45");
-        let read = |toml| content(toml, "http://h.example/lamp", &page).items;
-        let [hinted] = &read("products_only=true\nprice_hint='.pick'")[..] else { panic!("{page}") };
-        let automatic = read("products_only=true")[0].id;
+    fn link_filter(&self, _: &[Url], _: &[&str], _: &dyn Fn(&str) -> Option<Url>) -> LinkFilter {
+        Box::new(|_, text| !text.contains("No"))
+    }
 
-        assert_eq!(hinted.item.fields["price"]["amount"], "45.00");
-        assert_eq!(hinted.id, read(PICKED)[0].id);
-        assert!(hinted.id == automatic || hinted.aliases.contains(&automatic));
+    fn check(&self, _: &ExpectedProduct) -> Option<Box<dyn CrawlCheck>> {
+        None
     }
 }
 
 #[test]
-fn a_selected_price_that_is_crossed_out_or_of_another_product_is_in_doubt() {
-    for (main, is_doubted) in [
-        ("<p class=price>€30<p class=pick>€40", false),
-        ("<s><b class=pick>€40</b></s> <b class=price>€30</b>", true),
-        ("<p>Sold out<div class=related><b class=pick>€40</b></div>", true),
-    ] {
-        let item = &fields(PICKED, &format!("<h1>Lamp</h1>{main}"))[0];
-        assert_eq!(item["price"]["amount"], "40.00");
-        assert_eq!(item["_doubts"]["price"].is_object(), is_doubted, "{main}");
+fn the_page_of_an_item_leads_only_to_pages_like_itself() {
+    let body = "<a href=cup>1</a><a href=/product/jug>2</a><a href=/help/returns>3</a>";
+    let page = content_with(&OneItem, "", "http://h.example/kitchen/mug", body);
+    assert_eq!(urls(&page.links), ["http://h.example/kitchen/cup", "http://h.example/product/jug"]);
+}
+
+#[test]
+fn the_search_follows_no_link_that_the_application_refuses() {
+    let page = content_with(&OneItem, "", "http://h.example/mug", "<a href=cup>Yes</a><a href=jug>No</a>");
+    assert_eq!(urls(&page.links), ["http://h.example/cup"]);
+}
+
+#[test]
+fn a_former_suffix_of_a_draft_gives_an_alias() {
+    let [found] = &content_with(&OneItem, "", "http://h.example/mug", "").items[..] else { panic!("not one item") };
+    assert_eq!(found.item.id, item_id("s", "http://h.example/mug#new"));
+    assert_eq!(found.aliases, [Hash128::from_key("s", "http://h.example/mug#old")]);
+}
+
+#[test]
+fn a_site_with_selectors_needs_the_application_only_on_request() {
+    for (toml, expected) in [("[fields]", json!({})), ("auto=true\n[fields]", json!({"alone": true}))] {
+        let page = content_with(&OneItem, toml, "http://h.example/mug", "");
+        assert_eq!(json!(page.items[0].item.fields), expected, "{toml}");
     }
 }

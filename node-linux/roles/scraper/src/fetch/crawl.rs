@@ -12,14 +12,7 @@ use std::{
 };
 
 use symphony_config::Site;
-use symphony_model::{
-    page_url::without_secrets,
-    run::{
-        UnreadPage,
-        product::{Failure, ProblemCause},
-    },
-    secret::Redacted,
-};
+use symphony_model::{page_url::without_secrets, run::UnreadPage, secret::Redacted};
 use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
 use url::{Position, Url};
@@ -67,6 +60,27 @@ impl CrawlLimits {
     }
 }
 
+/// Why a crawl has found no item.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum NoItem {
+    /// A page could not be fetched, for this reason.
+    Failed(String),
+    /// The site refuses this scraper, or wants a login.
+    Refused,
+    /// The site asks for a longer pause than a run waits.
+    Paused,
+    /// A page asks whether the visitor is a person.
+    Challenge,
+    /// A page is empty until its scripts run.
+    NeedsScripts,
+    /// A page answers 404 or 410.
+    Missing,
+    /// A link or a redirect leads to another site.
+    OtherSite,
+    /// The pages were read, and show none.
+    Empty,
+}
+
 /// A running crawl. Dropping it cancels its requests.
 pub(crate) struct Crawl<'a> {
     context: Arc<VisitContext>,
@@ -95,7 +109,7 @@ pub(crate) struct Crawl<'a> {
     /// then reported as incomplete.
     pub(crate) is_partial: bool,
     /// Why the first page that has failed could not be fetched.
-    first_error: Option<Failure>,
+    first_error: Option<NoItem>,
     /// Whether a start page has answered with something else than HTML.
     pub(crate) starts_at_file: bool,
     /// The settings that have found something.
@@ -153,12 +167,12 @@ impl<'a> Crawl<'a> {
         second_pass
     }
 
-    /// Returns a second crawl that visits only the start pages, for their cookies, and these `pages` of known products.
+    /// Returns a second crawl that visits only the start pages, for their cookies, and these `pages` of known items.
     pub(crate) fn recheck(&self, pages: &HashSet<PageId>) -> Self {
         let mut recheck = self.second_pass(Routes::new());
         recheck.exploration.is_recheck = true;
-        let products = self.history.known.pages.iter().filter(|(page_id, _)| pages.contains(page_id));
-        recheck.frontier.remember(products, HashMap::new(), self.limits.pages_max);
+        let item_pages = self.history.known.pages.iter().filter(|(page_id, _)| pages.contains(page_id));
+        recheck.frontier.remember(item_pages, HashMap::new(), self.limits.pages_max);
         recheck
     }
 
@@ -212,23 +226,23 @@ impl<'a> Crawl<'a> {
         self.has_read_nothing().then(|| self.context.plan.without_keys(reason))
     }
 
-    /// Returns why the crawl has found no item at the address of a tracked product.
-    pub(crate) fn product_failure(&self) -> Failure {
+    /// Returns the likeliest reason why the crawl has found no item.
+    pub(crate) fn why_no_item(&self) -> NoItem {
         let statistics = &self.statistics;
         if let Some(error) = &self.first_error {
             error.clone()
         } else if statistics.limits_reached.contains("retry_after") {
-            Failure::new(ProblemCause::Blocked, "it asks for a pause")
-        } else if self.exploration.obstacle == Some(Obstacle::Block) {
-            Failure::new(ProblemCause::Blocked, "it shows a test for robots")
+            NoItem::Paused
+        } else if self.obstacle() == Some(Obstacle::Block) {
+            NoItem::Challenge
         } else if self.obstacle() == Some(Obstacle::Script) {
-            Failure::new(ProblemCause::NoProduct, "it is empty until its scripts run, so pick its price with a browser")
+            NoItem::NeedsScripts
         } else if statistics.pages_missing > 0 {
-            ProblemCause::Missing.into()
+            NoItem::Missing
         } else if statistics.links_off_site > 0 {
-            Failure::new(ProblemCause::NoProduct, "it leads to another website")
+            NoItem::OtherSite
         } else {
-            ProblemCause::NoProduct.into()
+            NoItem::Empty
         }
     }
 
@@ -281,7 +295,7 @@ impl<'a> Crawl<'a> {
     async fn step(&mut self) -> Option<Result<Visit, JoinError>> {
         self.reserve_memory().await;
         while self.visiting.len() < self.limits.concurrency.clamp(1, CONCURRENCY_MAX) && !self.is_cut {
-            if self.reserve_for_known_products().is_break() {
+            if self.reserve_for_known_items().is_break() {
                 break;
             }
             let target = self.frontier.waiting().next().cloned();
@@ -298,7 +312,7 @@ impl<'a> Crawl<'a> {
                 self.frontier.pop();
                 self.statistics.pages_disallowed += 1;
                 tracing::debug!(url = %Redacted(&target.url), "robots.txt keeps us out");
-                self.first_error.get_or_insert_with(|| Failure::new(ProblemCause::Failed, &reason));
+                self.first_error.get_or_insert_with(|| NoItem::Failed(reason.to_string()));
                 self.miss(&target, &reason);
             } else if target.hops == 0 && self.pages_started >= self.limits.pages_max {
                 // The running visits may still redirect. The target of a redirect does not count towards `pages_max`, so the
@@ -383,8 +397,8 @@ impl<'a> Crawl<'a> {
         }
     }
 
-    /// Returns whether a page is one of several start pages, has shown a product, and has led to no other.
-    fn is_named_product(&self, target: &Target) -> bool {
+    /// Returns whether a page is one of several start pages, has shown an item, and has led to no other.
+    fn is_named_item(&self, target: &Target) -> bool {
         let plan = &self.context.plan;
         let is_one_of_several = target.via == Via::Start && plan.start.len() > 1;
         is_one_of_several && plan.finds_variants() && self.history.is_lone_item_page(target.page_id)
@@ -408,7 +422,7 @@ impl<'a> Crawl<'a> {
     }
 
     fn give_up(&mut self, target: &Target, reason: &str) {
-        self.first_error.get_or_insert_with(|| Failure::new(ProblemCause::Failed, reason));
+        self.first_error.get_or_insert_with(|| NoItem::Failed(reason.to_owned()));
         self.statistics.errors += 1;
         self.statistics.complete = false;
         if target.via == Via::Start {

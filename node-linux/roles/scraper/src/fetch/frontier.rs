@@ -14,7 +14,7 @@ use url::Url;
 use self::revisits::{Revisit, Revisits};
 use super::client::Cookies;
 use crate::{
-    extract::looks_like_a_product,
+    extract::looks_like_an_item,
     hash::PageId,
     plan::SitePlan,
     state::{
@@ -27,7 +27,7 @@ use crate::{
 /// Most known URLs, as a multiple of `pages_max`. This limits memory on endless sites.
 const KNOWN_PER_PAGE_MAX: usize = 8;
 
-/// Length of a queue (`products` or `others`) beyond which sitemaps add no page to it, as a multiple of `pages_max`. The
+/// Length of a queue (`item_pages` or `others`) beyond which sitemaps add no page to it, as a multiple of `pages_max`. The
 /// surplus is for the pages that robots.txt excludes.
 const LISTED_PER_PAGE_MAX: usize = 2;
 
@@ -61,9 +61,9 @@ pub(crate) enum Via {
     Start,
     Link,
     Next,
-    /// A product page names it as the page of one of its variants.
+    /// An item page names it as the page of one of its variants.
     Variant,
-    /// It has shown a product in an earlier run, and nothing has led there in this one.
+    /// It has shown an item in an earlier run, and nothing has led there in this one.
     Known,
     /// A sitemap lists it, perhaps with the time of its last change in milliseconds since the Unix epoch.
     Sitemap(Option<i64>),
@@ -90,10 +90,10 @@ pub(crate) struct Frontier {
     known_max: usize,
     /// Bytes of the known URLs.
     known_length: usize,
-    /// Targets of redirects, and pages that look like products. They come first, so that a short run finds some.
-    products: VecDeque<Target>,
+    /// Targets of redirects, and pages that look like items. They come first, so that a short run finds some.
+    item_pages: VecDeque<Target>,
     others: VecDeque<Target>,
-    /// None unless the crawl looks for products by itself.
+    /// None unless the crawl looks for items by itself.
     revisits: Option<Revisits>,
 }
 
@@ -106,7 +106,7 @@ impl Frontier {
             skipped: Routes::new(),
             known_max: pages_max.saturating_mul(KNOWN_PER_PAGE_MAX).max(plan.start.len()),
             known_length: 0,
-            products: VecDeque::new(),
+            item_pages: VecDeque::new(),
             others: VecDeque::new(),
             revisits: None,
         };
@@ -117,21 +117,21 @@ impl Frontier {
         frontier
     }
 
-    /// Adds the pages of known products, and lets all pages of earlier `visits` wait for the new ones. Returns false if
-    /// a run of `pages_max` pages cannot visit all these products.
+    /// Adds the pages of known items, and lets all pages of earlier `visits` wait for the new ones. Returns false if
+    /// a run of `pages_max` pages cannot visit all these items.
     pub(crate) fn remember<'a>(
         &mut self,
-        products: impl Iterator<Item = (&'a PageId, &'a KnownPage)> + Clone,
+        item_pages: impl Iterator<Item = (&'a PageId, &'a KnownPage)> + Clone,
         mut visits: HashMap<PageId, i64>,
         pages_max: usize,
     ) -> bool {
-        for (page_id, page) in products.clone() {
+        for (page_id, page) in item_pages.clone() {
             visits.entry(*page_id).or_insert(page.seen_at_ms);
         }
         let revisits = self.revisits.insert(Revisits::new(visits, pages_max));
 
         let mut has_room = true;
-        for (_, page) in products.filter(|(page_id, _)| !self.routes.contains_key(page_id)) {
+        for (_, page) in item_pages.filter(|(page_id, _)| !self.routes.contains_key(page_id)) {
             if let Ok(url) = page.url.parse() {
                 has_room &= revisits.push(Revisit { target: Target::new(url, Via::Known), parent: page.start });
             }
@@ -141,27 +141,27 @@ impl Frontier {
 
     /// Returns the number of waiting pages.
     pub(crate) fn len(&self) -> usize {
-        self.products.len() + self.others.len() + self.revisits.as_ref().map_or(0, Revisits::len)
+        self.item_pages.len() + self.others.len() + self.revisits.as_ref().map_or(0, Revisits::len)
     }
 
-    /// Returns the number of known products that wait for their turn.
-    pub(crate) fn known_products(&self) -> usize {
-        self.revisits.as_ref().map_or(0, Revisits::products)
+    /// Returns the number of known items that wait for their turn.
+    pub(crate) fn known_items(&self) -> usize {
+        self.revisits.as_ref().map_or(0, Revisits::item_pages)
     }
 
     /// Returns the pages whose turn has come, in their order.
     pub(crate) fn waiting(&self) -> impl Iterator<Item = &Target> {
-        self.products.iter().chain(&self.others)
+        self.item_pages.iter().chain(&self.others)
     }
 
-    /// Returns the waiting pages that only a link has led to, and that have no known product.
+    /// Returns the waiting pages that only a link has led to, and that have no known item.
     pub(crate) fn waiting_links(&self) -> impl Iterator<Item = &Url> {
         let all = self.revisits.iter().flat_map(Revisits::others).chain(self.waiting());
         all.filter(|target| matches!(target.via, Via::Link | Via::Next | Via::Variant)).map(|target| &target.url)
     }
 
     pub(crate) fn pop(&mut self) -> Option<Target> {
-        let target = self.products.pop_front().or_else(|| self.others.pop_front())?;
+        let target = self.item_pages.pop_front().or_else(|| self.others.pop_front())?;
         if let Some(revisits) = &mut self.revisits {
             revisits.note_visit(target.page_id);
         }
@@ -173,16 +173,16 @@ impl Frontier {
         self.revisits.as_mut().and_then(Revisits::pop).map(|revisit| self.put_first(revisit)).is_some()
     }
 
-    /// Gives the next turn to the longest unseen product.
-    pub(crate) fn revisit_product(&mut self) {
-        if let Some(revisit) = self.revisits.as_mut().and_then(Revisits::pop_product) {
+    /// Gives the next turn to the longest unseen item.
+    pub(crate) fn revisit_item(&mut self) {
+        if let Some(revisit) = self.revisits.as_mut().and_then(Revisits::pop_item_page) {
             self.put_first(revisit);
         }
     }
 
-    /// Gives the next turn to the product that a random number chooses. Returns false if none waits.
-    pub(crate) fn revisit_any_product(&mut self, random: u32) -> bool {
-        let revisit = self.revisits.as_mut().and_then(|revisits| revisits.pop_any_product(random));
+    /// Gives the next turn to the item that a random number chooses. Returns false if none waits.
+    pub(crate) fn revisit_any_item(&mut self, random: u32) -> bool {
+        let revisit = self.revisits.as_mut().and_then(|revisits| revisits.pop_any_item_page(random));
         revisit.map(|revisit| self.put_first(revisit)).is_some()
     }
 
@@ -250,7 +250,7 @@ impl Frontier {
             || self.routes.get(&page_id).is_some_and(|route| matches!(route.status, PageStatus::Moved { .. }));
         let is_url_variant = page_id == from.page_id && target.url != from.url;
         if has_redirected && (has_new_cookie || is_url_variant) {
-            self.products.push_front(target);
+            self.item_pages.push_front(target);
             return (Admission::New, page_id);
         }
 
@@ -293,15 +293,15 @@ impl Frontier {
 
     fn put_first(&mut self, Revisit { target, parent }: Revisit) {
         self.routes.insert(target.page_id, route(target.via, Some(parent)));
-        self.products.push_front(target);
+        self.item_pages.push_front(target);
     }
 
     fn admit(&mut self, target: Target, parent: Option<PageId>) -> Admission {
         let length = target.url.as_str().len();
         let length_max = self.known_max.saturating_mul(KNOWN_LENGTH_MEAN_MAX);
         let is_full = self.routes.len() >= self.known_max || self.known_length + length > length_max;
-        let is_product = looks_like_a_product(&target.url);
-        let waiting = if is_product { self.products.len() } else { self.others.len() };
+        let is_item_page = looks_like_an_item(&target.url);
+        let waiting = if is_item_page { self.item_pages.len() } else { self.others.len() };
         let is_listed = matches!(target.via, Via::Sitemap(_)) && target.hops == 0;
         let is_surplus = is_listed && waiting >= self.known_max / KNOWN_PER_PAGE_MAX * LISTED_PER_PAGE_MAX;
         if (is_full || is_surplus) && target.via != Via::Start {
@@ -311,11 +311,11 @@ impl Frontier {
         let skipped = self.skipped.get(&target.page_id).map(|route| route.status);
         let status = skipped.unwrap_or(PageStatus::Unread);
         self.routes.insert(target.page_id, Route { status, ..route(target.via, parent) });
-        match (target.hops, is_product) {
+        match (target.hops, is_item_page) {
             _ if skipped.is_some() => {}
-            (0, true) => self.products.push_back(target),
+            (0, true) => self.item_pages.push_back(target),
             (0, false) => self.others.push_back(target),
-            _ => self.products.push_front(target),
+            _ => self.item_pages.push_front(target),
         }
         Admission::New
     }

@@ -1,4 +1,4 @@
-//! Fetches the picture of a product under the rules for pages. The user's browser then sends nothing to the shop.
+//! Fetches the picture of an item under the rules for pages. The user's browser then sends nothing to the shop.
 
 use std::time::Duration;
 

@@ -1,6 +1,6 @@
 //! Gets the content of one page for the crawl: from the cache, or by fetching, rendering and extracting it.
 
-mod prices;
+mod money;
 
 use std::{
     collections::BTreeSet,
@@ -12,14 +12,14 @@ use symphony_adapters::{task, unix_time::now_ms};
 use symphony_model::secret::Redacted;
 use url::Url;
 
-use self::prices::DropCheck;
+use self::money::FallCheck;
 use super::{
     browser::{Browser, RenderError, Rendered, TabPermit},
     client::{FetchOutcome, Fetcher, Redirect, Resource},
     freshness::{Freshness, sitemap_time_ms},
     frontier::{Target, Via},
-    price_drops::PriceDrops,
     rate_limit::Paused,
+    steep_falls::SteepFalls,
 };
 use crate::{
     extract::{
@@ -46,7 +46,7 @@ pub(crate) struct VisitContext {
     pub(crate) has_former_cache: bool,
     /// Whether a page is written to the cache only if that spares a later request. This is set for routine runs.
     pub(crate) avoids_cache_writes: bool,
-    pub(crate) price_drops: Option<PriceDrops>,
+    pub(crate) steep_falls: Option<SteepFalls>,
     /// None unless the site has `browser = true`.
     pub(crate) browser: Option<Browser>,
     pub(crate) freshness: Freshness,
@@ -59,7 +59,7 @@ pub(crate) struct VisitRequest {
     pub(crate) target: Target,
     /// The URL that identifies the page.
     pub(crate) page_url: Url,
-    /// Whether the search for products also wants the links of a product page.
+    /// Whether the search for items also wants the links of an item page.
     pub(crate) explore: bool,
     /// Whether a cached page may replace the response.
     pub(crate) uses_cache: bool,
@@ -129,7 +129,7 @@ pub(crate) async fn visit(context: Arc<VisitContext>, request: VisitRequest) -> 
     };
 
     let mut cost = Cost::default();
-    // This makes at most two requests, because `check_drops` asks for no further response after a `FirstResponse`.
+    // This makes at most two requests, because `check_falls` asks for no further response after a `FirstResponse`.
     loop {
         match fetch_and_extract(&context, request.clone(), known, &mut cost).await {
             Break(outcome) => return Visit { target, outcome, retries: cost.retries, bytes: cost.bytes },
@@ -281,7 +281,7 @@ fn extract_and_cache(
     if lacks_own_response {
         // A script has got no response from the shop, so it may have left a wrong price in place.
         for found in &mut content.items {
-            prices::add_doubt(&mut found.item);
+            money::add_doubt(&mut found.item);
         }
     }
     // The advice to use a browser does not help a site that has one.
@@ -298,12 +298,12 @@ fn extract_and_cache(
         Known::Nothing | Known::FirstResponse(_) => {}
     }
 
-    match prices::check_drops(context, &known, &mut content) {
-        DropCheck::Passed => {}
-        DropCheck::NeedsSecondResponse => return Continue(content),
-        // Only the second response shows the fall of some items, so `check_drops` has taken those items out. The
+    match money::check_falls(context, &known, &mut content) {
+        FallCheck::Passed => {}
+        FallCheck::NeedsSecondResponse => return Continue(content),
+        // Only the second response shows the fall of some items, so `check_falls` has taken those items out. The
         // content is incomplete, and is not cached.
-        DropCheck::Withheld => {
+        FallCheck::Withheld => {
             if let Some(cache) = &context.cache {
                 cache.forget(target.page_id);
             }

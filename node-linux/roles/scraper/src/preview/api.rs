@@ -29,6 +29,8 @@ use symphony_service::{
 };
 use tokio::sync::watch;
 
+use crate::page_reader::PageReader;
+
 /// `Retry-After` while no leader has answered. The scraper asks that often.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
@@ -53,6 +55,7 @@ impl PreviewPolicy {
 }
 
 pub(crate) struct PreviewApi {
+    pub(crate) reader: &'static dyn PageReader,
     pub(crate) policy: watch::Receiver<Option<PreviewPolicy>>,
     pub(crate) tls: Tls,
     /// The setting `scraper.browser`.
@@ -82,7 +85,7 @@ impl PreviewApi {
     }
 
     async fn read(&self, site: &Site, progress: Option<&ProgressSender>) -> Result<SitePreview, Problem> {
-        let preview = Box::pin(super::for_pages(site, &self.tls, self.browser.as_deref(), progress)).await;
+        let preview = Box::pin(super::for_pages(site, self.reader, &self.tls, self.browser.as_deref(), progress)).await;
         preview.map_err(|error| Problem::unprocessable(error.to_string()))
     }
 }

@@ -28,7 +28,7 @@
 //! notes. If another scraper takes the site before the next run with a leader, that scraper may report the moved item
 //! as gone, and as new.
 
-mod tracked_product;
+mod checked_run;
 
 use std::{
     collections::{BTreeMap, HashSet},
@@ -215,7 +215,7 @@ impl Baseline<'_> {
             return true;
         }
 
-        // A crawl that looks for products by itself also visits the known ones, for which it needs their URLs.
+        // A crawl that looks for items by itself also visits the known ones, for which it needs their URLs.
         let has_url = || opened.addresses.get(&id).is_some_and(|url| is_address_of(url, known));
         known.scraped_at_ms == scraped_at_ms && (!self.runner.plan.explores() || has_url())
     }

@@ -5,7 +5,7 @@ use std::{io, sync::Arc};
 use symphony_adapters::{task, unix_time::now_ms};
 use symphony_model::work::Routine;
 
-use super::{SiteRunner, baseline::Compared};
+use super::{SiteRunner, baseline::Compared, route::RunKind};
 use crate::{
     publish::{
         items::{BATCH_LEN_MAX, Publisher},
@@ -22,9 +22,7 @@ pub(super) struct Begun {
     pub(super) opened: Opened,
     /// None if the ledger could not be compared with the database.
     pub(super) compared: Option<Compared>,
-    pub(super) is_routine: bool,
-    /// Whether the next poll may take the result to the leader, if the run finds nothing new.
-    pub(super) may_skip_queue: bool,
+    pub(super) kind: RunKind,
 }
 
 /// The state of a site at the start of a run.
@@ -33,9 +31,9 @@ pub(super) struct Opened {
     pub(super) ledger: Ledger,
     pub(super) upgrade: ReaderUpgrade,
     pub(super) history: RouteHistory,
-    /// The URLs of the known items. Empty unless the crawl looks for products by itself.
+    /// The URLs of the known items. Empty unless the crawl looks for items by itself.
     pub(super) addresses: Addresses,
-    /// Where a limit has cut the previous run. Empty unless the crawl looks for products by itself.
+    /// Where a limit has cut the previous run. Empty unless the crawl looks for items by itself.
     pub(super) backlog: Backlog,
     /// The job's `routine`. None if items or removals are pending, or if this machine's clock disagrees with the database's.
     pub(super) routine: Option<Routine>,
@@ -51,14 +49,12 @@ impl SiteRunner {
 
         let (mut opened, removals) = self.open().await?;
         let baseline = self.baseline();
-        let is_routine = opened.routine.is_some();
-        // Only a queue without a server may be skipped. On a server, other programs may read the messages about runs.
-        let may_skip_queue =
-            opened.routine.as_ref().is_some_and(|it| it.may_skip_queue) && self.shared.broker.server().is_none();
+        let kind = RunKind::new(opened.routine.as_ref(), self.shared.broker.server().is_some());
         if let Some(reporter) = &mut reporter {
             reporter.restart(opened.ledger.run_start_ms);
             reporter.removals = removals;
-            if baseline.is_none() || (is_routine && !may_skip_queue) {
+            // With a leader, `Baseline::adopt` publishes the start of a full run, and a quiet run needs none yet.
+            if baseline.is_none() || kind == RunKind::Routine {
                 reporter.try_start(stop).await;
             }
         }
@@ -79,7 +75,7 @@ impl SiteRunner {
             };
             compared = adopted?;
         }
-        Ok(Some(Begun { opened, compared, is_routine, may_skip_queue }))
+        Ok(Some(Begun { opened, compared, kind }))
     }
 
     /// Reads the state of the site, and notes the start of a run.

@@ -34,8 +34,13 @@ pub(super) struct Finished {
     pub(super) findings: Findings,
     pub(super) failure: Option<ScrapeError>,
     pub(super) end: RunEnd,
-    /// Whether the next poll takes its result to the leader.
-    pub(super) skips_queue: bool,
+}
+
+impl Finished {
+    /// Returns whether neither the result nor a finding shows a fault.
+    pub(super) fn is_good(&self) -> bool {
+        self.end.result.is_good() && !self.findings.is_broken()
+    }
 }
 
 /// When a run has started on this machine.
@@ -60,7 +65,7 @@ impl SiteRunner {
         removals: Option<PendingRemovals>,
     ) -> io::Result<(Finished, Notes)> {
         let Crawled {
-            mut diff, context, history, routes, mut statistics, absent, failure, unread_pages, product, ..
+            mut diff, context, history, routes, mut statistics, absent, failure, unread_pages, checked, ..
         } = crawled;
         let plan = &*self.plan;
         let folder = &self.folder;
@@ -128,8 +133,9 @@ impl SiteRunner {
         if !reports.is_empty() {
             self.shared.waiting.add(folder.clone());
         }
+        let product = checked.map(|checked| checked.result);
         let end = RunEnd { result: RunResult { reports, unread, unread_pages, product, ..statistics.result() }, gone };
-        Ok((Finished { findings, failure, end, skips_queue: false }, Notes::new(plan, &ledger, stored_routes, reader)))
+        Ok((Finished { findings, failure, end }, Notes::new(plan, &ledger, stored_routes, reader)))
     }
 
     /// Warns of what this run is the first to find stale, and tells the other sites of the shop.

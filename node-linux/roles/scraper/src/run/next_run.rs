@@ -1,4 +1,4 @@
-//! Tells when a site is due again: after its interval, or for a tracked product by the [`Cadence`] of its shop.
+//! Tells when a site is due again: after its interval, or after a checked run by the [`Cadence`] of its host.
 //!
 //! [`Cadence`]: symphony_model::schedule::Cadence
 
@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use super::Job;
 use crate::publish::run_messages::RunReporter;
 
-/// When a tracked product is due again.
+/// When the site of a checked run is due again.
 #[derive(Clone, Copy)]
 pub(crate) struct NextCheck {
     /// By the leader's clock.
@@ -26,7 +26,7 @@ impl NextCheck {
 }
 
 impl Job {
-    /// Adds its times to the result of a run that ends now. Returns the next check of a tracked product.
+    /// Adds its times to the result of a run that ends now. Returns the next check, if this run is one.
     pub(super) fn plan_next_run(&self, reporter: &RunReporter<'_>, result: &mut RunResult) -> Option<NextCheck> {
         let next_check = self.next_check(result);
         let after_interval = self.every.map(|every| every.max(self.pace.delay_left()));
@@ -41,7 +41,7 @@ impl Job {
             elapsed_ms: millis(granted_at.elapsed()),
             every_ms: millis(self.every?),
             failure: result.product_failure().map(|failure| failure.cause),
-            earlier_failures: self.product.as_ref()?.failures,
+            earlier_failures: self.expected.as_ref()?.failures,
             rest_ms: millis(self.pace.delay_left()),
             retry_after_ms: millis(self.pace.asked_pause_left()),
         };

@@ -8,20 +8,21 @@ use std::{
 };
 
 use symphony_adapters::{task, unix_time::now_ms};
-use symphony_model::run::{UnreadPage, product::ProductResult};
+use symphony_model::run::UnreadPage;
 use tokio::sync::mpsc;
 
-use super::{SiteRunner, begin::Opened, product::ProductCheck};
+use super::{SiteRunner, begin::Opened};
 use crate::{
     ScrapeError,
     fetch::{
         browser::Browser,
         crawl::Crawl,
         freshness::{Freshness, RunTimes},
-        price_drops::PriceDrops,
+        steep_falls::SteepFalls,
         visit::VisitContext,
     },
     hash::Hash128,
+    page_reader::{Checked, CrawlCheck, CrawlEnd},
     progress::{
         findings::{Findings, Severity},
         statistics::Statistics,
@@ -60,9 +61,8 @@ pub(super) struct Crawled {
     pub(super) is_partial: bool,
     /// None unless a limit has cut the crawl of a shop.
     pub(super) backlog: Option<Backlog>,
-    pub(super) product: Option<ProductResult>,
-    /// The URL of a tracked product's picture that the leader lacks.
-    pub(super) new_picture: Option<String>,
+    /// None unless the application has checked the crawl.
+    pub(super) checked: Option<Checked>,
 }
 
 impl Crawled {
@@ -100,14 +100,12 @@ impl SiteRunner {
 
         let mut crawl = Crawl::new(Arc::clone(&context), &history, self.limits, &self.meter, &self.job.stop);
         crawl.resume(backlog);
-        let mut check = self.job.product.as_ref().map(ProductCheck::new);
-        let Some(mut differ) =
-            self.crawl_and_publish(&mut crawl, check.as_mut(), differ, publisher, &mut journal).await?
+        let mut check = self.begin_check();
+        let Some(mut differ) = self.crawl_and_publish(&mut crawl, &mut check, differ, publisher, &mut journal).await?
         else {
             return Ok(None);
         };
-        let product = check.as_ref().map(|check| check.result(&crawl, &differ.diff));
-        let new_picture = check.and_then(|check| check.new_picture(now_ms()));
+        let checked = check.map(|check| check.finish(crawl_end(&crawl, &differ.diff)));
         crawl.judge_coverage();
         let failure = self.check_crawl(&mut crawl, &mut differ.diff);
         let mut absent = Absent::default();
@@ -124,10 +122,9 @@ impl SiteRunner {
                 crawl.second_pass(gone::skippable_pages(&differ.diff, &history, &crawl.frontier.routes, &absent.gone))
             };
             differ.only = Some(absent.gone.clone());
-            let mut second_check = self.job.product.as_ref().map(ProductCheck::new);
-            let Some(updated) = self
-                .crawl_and_publish(&mut second_pass, second_check.as_mut(), differ, publisher, &mut journal)
-                .await?
+            let mut second_check = self.begin_check();
+            let Some(updated) =
+                self.crawl_and_publish(&mut second_pass, &mut second_check, differ, publisher, &mut journal).await?
             else {
                 return Ok(None);
             };
@@ -154,8 +151,7 @@ impl SiteRunner {
             unread_pages,
             is_partial,
             backlog,
-            product,
-            new_picture,
+            checked,
         };
         if may_retire && !crawled.absent.gone.is_empty() {
             return task::blocking(move || Some(crawled.with_misread_items_dropped())).await;
@@ -178,7 +174,7 @@ impl SiteRunner {
         let has_former_cache = upgrade.has_former_cache();
         history.learn(&ledger);
         history.distrust.validators |= self.plan.start.iter().any(|url| self.shared.hosts.has_stale_validators(url));
-        let price_drops = Some(PriceDrops::new(self.folder.clone(), &ledger));
+        let steep_falls = Some(SteepFalls::new(self.folder.clone(), &ledger));
 
         let folder = self.folder.clone();
         let plan = Arc::clone(&self.plan);
@@ -189,7 +185,7 @@ impl SiteRunner {
         };
         let (mut differ, history) = task::blocking(prepare).await?;
         differ.is_uncompared = !is_compared && self.shared.settings.run_messages;
-        differ.is_correction = self.job.product.as_ref().is_some_and(|product| product.is_correction);
+        differ.is_correction = self.job.expected.as_ref().is_some_and(|expected| expected.is_correction);
 
         let context = Arc::new(VisitContext {
             plan: Arc::clone(&self.plan),
@@ -198,7 +194,7 @@ impl SiteRunner {
             cache_check,
             has_former_cache,
             avoids_cache_writes: self.job.routine.is_some(),
-            price_drops,
+            steep_falls,
             browser: self
                 .plan
                 .has_browser
@@ -207,6 +203,11 @@ impl SiteRunner {
             budget: Arc::clone(&self.job.budget),
         });
         Ok(Prepared { differ, context, history })
+    }
+
+    /// Returns the application's check of a crawl, if the grant says what the run should find.
+    fn begin_check(&self) -> Option<Box<dyn CrawlCheck>> {
+        self.plan.reader.check(self.job.expected.as_ref()?)
     }
 
     /// Returns whether a leader has ever answered this scraper, so that others may have had its sites.
@@ -219,7 +220,7 @@ impl SiteRunner {
     async fn crawl_and_publish(
         &self,
         crawl: &mut Crawl<'_>,
-        mut check: Option<&mut ProductCheck<'_>>,
+        check: &mut Option<Box<dyn CrawlCheck>>,
         mut differ: Differ,
         publisher: &Publisher<'_>,
         journal: &mut Journal,
@@ -231,7 +232,7 @@ impl SiteRunner {
             // Moves the sender into this block, so that the channel closes when the crawl ends.
             let sender = sender;
             while let Some(page_items) = crawl.next().await {
-                let is_admitted = check.as_mut().is_none_or(|check| check.admits(&page_items));
+                let is_admitted = check.as_mut().is_none_or(|check| check.admits(&page_items.plain_items()));
                 if is_admitted && sender.send(Continue(page_items)).await.is_err() {
                     break;
                 }
@@ -282,5 +283,14 @@ impl SiteRunner {
         diff.findings.add(Severity::Broken, crawl.no_items());
         let known = diff.ledger.present().count();
         (known > 0).then(|| ScrapeError::NoItems { site, known, folder: self.folder.clone() })
+    }
+}
+
+fn crawl_end(crawl: &Crawl<'_>, diff: &RunDiff) -> CrawlEnd {
+    CrawlEnd {
+        no_item: (diff.statistics.items_seen == 0).then(|| crawl.why_no_item()),
+        is_broken: diff.findings.is_broken(),
+        named_variant: diff.named_variant.map(|id| id.to_string()),
+        at_ms: now_ms(),
     }
 }

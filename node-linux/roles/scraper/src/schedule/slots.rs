@@ -132,7 +132,7 @@ impl Slots {
         let budget = Arc::new(MemoryBudget::new(Arc::clone(&self.large_runs)));
         let stop = self.shutdown.child_token();
         let name = site.name.clone();
-        let product = grant.as_ref().and_then(|grant| grant.product.clone());
+        let expected = grant.as_ref().and_then(|grant| grant.product.clone());
         let cadence = grant.as_ref().and_then(|grant| Some((grant.cadence?, Instant::now())));
         let routine = grant.as_mut().and_then(|grant| grant.routine.take());
         let writes_reports = settings.as_ref().is_ok_and(|site| site.reports.unwrap_or(is_from_file));
@@ -144,7 +144,7 @@ impl Slots {
             writes_reports,
             label,
             comparison,
-            product,
+            expected,
             cadence,
             pace,
             budget,
@@ -192,9 +192,9 @@ impl Slot {
     /// Describes the run to the leader, at its end.
     pub(super) fn ended(&self) -> Ended {
         let outcome = self.job.outcome.get();
-        // A tracked product gets its price and its alert only with a result. So a check that has delivered no result is
+        // The leader acts on a checked run only when it has the result. So a check that has delivered no result is
         // reported as stopped.
-        let is_lost_check = self.job.product.is_some() && outcome.is_none();
+        let is_lost_check = self.job.expected.is_some() && outcome.is_none();
         let next_check = outcome.and_then(|outcome| outcome.next_check);
         Ended {
             started_at_ms: outcome.map(|outcome| outcome.started_at_ms),

@@ -1,16 +1,16 @@
 //! Tells what a run shows about a known item that it has not seen.
 //!
-//! Where the crawl looks for products by itself, only the answer of a product's own page counts. Where the user has
+//! Where the crawl looks for items by itself, only the answer of an item's own page counts. Where the user has
 //! selected the lists or links, an item is also absent when a list that works no longer leads to it.
 //!
-//! | the product's own page | the product is |
+//! | the item's own page | the item is |
 //! |---|---|
-//! | answers 404 or 410, shows only other products, or redirects permanently to a list | gone |
-//! | shows no product, redirects temporarily to a page without one, or leads to another host | unconfirmed |
+//! | answers 404 or 410, shows only other items, or redirects permanently to a list | gone |
+//! | shows no item, redirects temporarily to a page without one, or leads to another host | unconfirmed |
 //! | fails, or shows a challenge | unconfirmed, however long that lasts |
 //!
-//! An unconfirmed product stays as it is stored. In the second case, it is gone once runs have missed it for a day and
-//! nothing links to it. That takes a run which no limit cuts, and which reads at least half of the products.
+//! An unconfirmed item stays as it is stored. In the second case, it is gone once runs have missed it for a day and
+//! nothing links to it. That takes a run which no limit cuts, and which reads at least half of the items.
 
 use super::{
     ledger::{Published, Sighting},
@@ -102,14 +102,14 @@ impl Evidence<'_> {
             return Absence::Confirmed;
         }
 
-        // Some shops answer for a deleted product with a notice and the status 200, or with a redirect for now or to another host.
+        // Some shops answer for a deleted item with a notice and the status 200, or with a redirect for now or to another host.
         let leaves_site = matches!(route.status, PageStatus::Moved { to, .. } if !self.routes.contains_key(&to));
         let has_answered = leaves_site || self.destination(page_id).is_some();
         let is_abandoned = has_answered && !route.is_linked && !self.has_cut && !self.is_recent(published);
         if is_abandoned { Absence::Abandoned } else { Absence::Doubtful }
     }
 
-    /// Judges an item by the chain of pages that has led to it, such as start page, category and product page.
+    /// Judges an item by the chain of pages that has led to it, such as start page, category and item page.
     ///
     /// The last page of the chain that this run has reached decides. If that is not the item's own page, nothing links there
     /// any more. The absence is then confirmed only if that last page still works as a list, or is missing.
@@ -133,7 +133,7 @@ impl Evidence<'_> {
             PageStatus::Read { has_items: true, keyless, .. } => {
                 self.history.keyless(page_id).is_none_or(|before| keyless <= before)
             }
-            // Shops redirect from a product that they have dropped to its category.
+            // Shops redirect from an item that they have dropped to its category.
             PageStatus::Read { leads_on, .. } => leads_on && redirects == Redirects::Permanent,
             _ => true,
         })
@@ -167,6 +167,7 @@ impl Evidence<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::page_reader::SelectorsOnly;
     use crate::state::{
         ledger::{
             Ledger,
@@ -177,7 +178,8 @@ mod tests {
 
     #[test]
     fn a_page_without_its_product_ends_it_only_when_it_is_unlinked_and_has_lacked_it_for_a_day() {
-        let plan = SitePlan::compile(&toml::from_str("name='s'\nstart=['http://h.example/']").unwrap()).unwrap();
+        let plan = SitePlan::compile(&toml::from_str("name='s'\nstart=['http://h.example/']").unwrap(), &SelectorsOnly)
+            .unwrap();
         let mut ledger = Ledger::default();
         let id = publication(&mut ledger, item("a", "1", 0)).id();
         let published = &ledger.published[&id];

@@ -64,7 +64,7 @@ pub(crate) struct Differ {
     postponed: Vec<Postponed>,
     /// Counts the known items that lack a field, to tell whether the site's layout has changed.
     lost_fields: LostFields,
-    /// Recognises a known product at another URL: after a move, or in another language.
+    /// Recognises a known item at another URL: after a move, or in another language.
     identities: Identities,
     /// Known items that have lost a field.
     damaged: HashSet<Hash128>,
@@ -173,7 +173,7 @@ impl Differ {
         let has_unselected = items.iter().any(|found| !found.is_named);
 
         for mut found in items {
-            // Only the check of a tracked product uses the chosen variant. Its first page is the URL that the user has
+            // Only a checked run uses the chosen variant. Its first page is the URL that the user has
             // entered. That URL chooses a variant if the other variants have pages of their own, or if it selects some
             // of the variants on the page, but not all.
             let is_selected_by_url = found.is_named;

@@ -2,7 +2,7 @@
 //!
 //! A run that finds no item at all marks none as gone. With selectors, `follow`, `next` or `products_only`, the run
 //! must also be complete. A missing start page makes it incomplete, with one exception: the page is one of several with
-//! `products_only`, and has led to no other page. Its product is then gone, provided that the other pages can be read.
+//! `products_only`, and has led to no other page. Its item is then gone, provided that the other pages can be read.
 
 use std::collections::{BTreeSet, HashSet};
 
@@ -68,7 +68,7 @@ pub(crate) fn absent(diff: &RunDiff, evidence: &Evidence<'_>, may_retire: bool) 
         *is_listed && evidence.is_recent(published) && *absence == Absence::Doubtful
     });
     let all_pages_are_read = !evidence.has_blank_page();
-    // A shop that is closed for maintenance shows few products. It counts as open if the run has seen at least half.
+    // A shop that is closed for maintenance shows few items. It counts as open if the run has seen at least half.
     let is_shop_open = unseen.len() <= seen.ids().count();
     let mut absent = Absent::default();
     for (id, _, is_listed, absence) in unseen {
@@ -94,7 +94,7 @@ pub(crate) fn unread(
     let sighting = |id: &Hash128| ledger.published.get(id)?.sighting.as_ref();
     let with_items: HashSet<_> = seen.ids().filter_map(|id| Some(sighting(&id)?.page_id)).collect();
     let starts: HashSet<_> = plan.start.iter().map(|url| PageId::from_url(&without_tracking(url))).collect();
-    // A start page that redirects or fails stands for the product that it has led to.
+    // A start page that redirects or fails stands for the item that it has led to.
     let has_no_links =
         |page_id: &PageId| !matches!(routes.get(page_id), Some(Route { status: PageStatus::Read { .. }, .. }));
     let rank = |id: &Hash128| {

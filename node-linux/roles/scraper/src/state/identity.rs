@@ -1,13 +1,13 @@
-//! Recognises a known product at another URL: after it has moved, and in another language.
+//! Recognises a known item at another URL: after it has moved, and in another language.
 //!
-//! A product with a new id has *moved* if exactly one known item has its `StableKey`, this run has not seen that item, and:
+//! An item with a new id has *moved* if exactly one known item has its `StableKey`, this run has not seen that item, and:
 //!
 //! - the key is a GTIN, a SKU or a number in the URL, and the old page is vacant, or nothing links to it any more; or
 //! - the key is only the name, and the old page redirects to the new one, or is unlinked and shows the same values.
 //!
 //! A page is *vacant* if it is missing, shows no item or redirects, or if a complete crawl has found no link to it.
 //!
-//! A product is a *translation* if its page names a page in another language that has the same *offer*: the same GTIN or
+//! An item is a *translation* if its page names a page in another language that has the same *offer*: the same GTIN or
 //! SKU, and the same price.
 
 use std::{
@@ -33,7 +33,7 @@ use crate::{
     hash::{Hash128, PageId, ValuesHash},
 };
 
-/// What a run knows about the identity of products. All functions block.
+/// What a run knows about the identity of items. All functions block.
 #[derive(Default)]
 pub(crate) struct Identities {
     folder: PathBuf,
@@ -41,7 +41,7 @@ pub(crate) struct Identities {
     stored: Option<Stored>,
     /// The offers of this run on pages that exist in other languages.
     offers: HashSet<(PageId, u64)>,
-    /// The values on each known page to which nothing links any more. Many shops still answer at a product's former address.
+    /// The values on each known page to which nothing links any more. Many shops still answer at an item's former address.
     unlinked: HashMap<PageId, HashSet<ValuesHash>>,
 }
 

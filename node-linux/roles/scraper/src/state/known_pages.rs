@@ -1,4 +1,4 @@
-//! The own pages of a shop's known products. A crawl visits them, whether or not anything still links to them.
+//! The own pages of a shop's known items. A crawl visits them, whether or not anything still links to them.
 
 use std::collections::{HashMap, HashSet};
 
@@ -10,8 +10,8 @@ use super::{
     routes::RouteHistory,
 };
 use crate::{
-    extract::currency_links,
     hash::{Hash128, PageId},
+    page_reader::LinkFilter,
     plan::SitePlan,
     urls::is_same_site,
 };
@@ -19,7 +19,7 @@ use crate::{
 /// The URL of each item, as the file of seen items has it.
 pub(crate) type Addresses = HashMap<Hash128, Box<str>>;
 
-/// The known product pages of a site. Empty unless the crawl looks for products by itself.
+/// The known item pages of a site. Empty unless the crawl looks for items by itself.
 #[derive(Debug, Default)]
 pub(crate) struct KnownPages {
     pub(crate) pages: HashMap<PageId, KnownPage>,
@@ -34,18 +34,21 @@ pub(crate) struct KnownPage {
     pub(crate) url: Box<str>,
     /// The start page that has led there.
     pub(crate) start: PageId,
-    /// When a run last saw its product, in milliseconds since the Unix epoch.
+    /// When a run last saw its item, in milliseconds since the Unix epoch.
     pub(crate) seen_at_ms: i64,
 }
 
 impl KnownPages {
     pub(crate) fn new(plan: &SitePlan, history: &RouteHistory, ledger: &Ledger, mut addresses: Addresses) -> Self {
+        if !plan.explores() {
+            return Self::default();
+        }
         // The URLs of the items lack the secret, so they may not be readable.
         if plan.start_parameters().any(is_secret) {
             return Self::default();
         }
         let starts: HashSet<_> = plan.start.iter().map(|url| PageId::from_url(&without_tracking(url))).collect();
-        let start_pages = with_carried_currency(plan, &addresses);
+        let passes = link_filter(plan, &addresses);
         let mut known = Self::default();
         for (id, published) in ledger.present() {
             let Some(address) = addresses.remove(id).filter(|address| is_address_of(address, published)) else {
@@ -62,7 +65,7 @@ impl KnownPages {
                 Some(start) => starts.get(&start).copied(),
                 None => start_on_site(plan, &url),
             };
-            match start.filter(|_| is_wanted(plan, &start_pages, &url)) {
+            match start.filter(|_| is_wanted(plan, &passes, &url)) {
                 Some(start) => {
                     known.pages.insert(page_id, KnownPage { url: address, start, seen_at_ms: published.seen_at_ms });
                 }
@@ -91,17 +94,13 @@ pub(crate) fn start_on_site(plan: &SitePlan, url: &Url) -> Option<PageId> {
     Some(PageId::from_url(&without_tracking(start)))
 }
 
-/// Returns the start pages with the currency that the shop carries along in the addresses of its products.
-fn with_carried_currency(plan: &SitePlan, addresses: &Addresses) -> Vec<Url> {
-    if !addresses.values().any(|address| address.contains('?')) {
-        return plan.start.clone();
-    }
-    let urls: Vec<Url> = addresses.values().filter_map(|address| address.parse().ok()).collect();
-    plan.start.iter().map(|start| currency_links::with_carried_currency(start, &urls)).collect()
+/// Returns the application's test for the `addresses`, as if they were links on the start pages.
+fn link_filter(plan: &SitePlan, addresses: &Addresses) -> LinkFilter {
+    let links: Vec<&str> = addresses.values().map(AsRef::as_ref).collect();
+    plan.reader.link_filter(&plan.start, &links, &|link| link.parse().ok())
 }
 
-/// Returns whether the crawl would follow a link to a URL. Earlier releases have followed links to other currencies.
-fn is_wanted(plan: &SitePlan, start_pages: &[Url], url: &Url) -> bool {
-    let is_selected = plan.items_on.as_ref().is_none_or(|pattern| pattern.matches(url));
-    is_selected && start_pages.iter().any(|start| !currency_links::is_switch(url, start))
+/// Returns whether the crawl would follow a link to a URL. Earlier releases have followed links that the filter refuses.
+fn is_wanted(plan: &SitePlan, passes: &LinkFilter, url: &Url) -> bool {
+    plan.items_on.as_ref().is_none_or(|pattern| pattern.matches(url)) && passes(url, "")
 }

@@ -50,8 +50,8 @@ pub(crate) struct ReaderRecord {
     version: u32,
     /// The present items that only another version has read.
     outdated: BTreeSet<Hash128>,
-    /// False while only releases up to 0.2.2 have read the site. They have overlooked products that a sitemap lacks, and
-    /// have taken products for gone without asking their pages.
+    /// False while only releases up to 0.2.2 have read the site. They have overlooked items that a sitemap lacks, and
+    /// have taken items for gone without asking their pages.
     #[serde(default)]
     asks_own_pages: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]

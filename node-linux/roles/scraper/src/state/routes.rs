@@ -25,7 +25,7 @@ pub(crate) struct Route {
     pub(crate) parent: Option<PageId>,
     /// Whether it continues a list.
     pub(crate) is_next: bool,
-    /// False for the page of a known product that no list or sitemap has led to.
+    /// False for the page of a known item that no list or sitemap has led to.
     pub(crate) is_linked: bool,
     pub(crate) status: PageStatus,
 }

@@ -69,7 +69,7 @@ pub(crate) fn authorize(leadership: &Leadership, headers: &HeaderMap) -> Result<
 
 /// Returns the fence token for the writes if this node leads, in whichever term. A node that has won an election
 /// counts as the leader only after it has raised the fence.
-pub(crate) fn leading(leadership: &Leadership) -> Result<Token, Problem> {
+pub fn leading(leadership: &Leadership) -> Result<Token, Problem> {
     leadership.promoted.clone().ok_or_else(|| misdirected(leadership, "this node does not lead"))
 }
 

@@ -262,7 +262,8 @@ fn expected(headers: &HeaderMap) -> Result<Expected, Problem> {
     .ok_or_else(|| Problem::bad_request("send either If-Match with an ETag, or If-None-Match: *"))
 }
 
-pub(crate) fn refused(refusal: Refusal) -> Problem {
+/// Returns the response to a refused change of the definitions.
+pub fn refused(refusal: Refusal) -> Problem {
     match refusal {
         Refusal::Missing(text) => Problem::not_found(text),
         Refusal::Changed(text) => Problem::new(StatusCode::PRECONDITION_FAILED).with_detail(text),

@@ -10,7 +10,7 @@ use super::authority;
 use crate::WebState;
 
 /// Returns the response to a failed write. If another leader holds the fence, the promotion of this node ends.
-pub(crate) fn write_failed(web: &WebState, fence: &Token, error: &DatabaseError) -> Problem {
+pub fn write_failed(web: &WebState, fence: &Token, error: &DatabaseError) -> Problem {
     match error {
         DatabaseError::Fenced(at) => {
             web.leadership.fenced(fence);

@@ -41,9 +41,9 @@ use crate::WebState;
 /// Largest content, in bytes.
 pub(crate) const CONTENT_SIZE_MAX: usize = 64 * 1024 * 1024;
 /// Largest body of `POST /v1/files`, in bytes: the content and the rest of the form.
-pub(crate) const BODY_SIZE_MAX: usize = CONTENT_SIZE_MAX + 64 * 1024;
+pub const BODY_SIZE_MAX: usize = CONTENT_SIZE_MAX + 64 * 1024;
 /// Files held in memory at once while they are received: a web node must fit into 192 MiB.
-pub(crate) static UPLOADS: Semaphore = Semaphore::const_new(1);
+pub static UPLOADS: Semaphore = Semaphore::const_new(1);
 
 pub(crate) fn routes() -> Routes<WebState> {
     let with_hash = |operation: Operation| operation.segment::<String>("sha256", "SHA-256 of the content.");

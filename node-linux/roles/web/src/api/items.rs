@@ -4,11 +4,12 @@
 //! good entries of such a client are stored, and the error names the others.
 //!
 //! `entries` and `entry` parse the body, within the memory that `admission` grants. `sharing` joins small requests.
-//! [`moved_products`] concerns only products that a scraper has found.
+//! `moved` concerns only items that a scraper has found at another URL.
 
 mod admission;
 mod entries;
 mod entry;
+mod moved;
 mod sharing;
 
 use std::{io, sync::atomic::Ordering};
@@ -48,7 +49,7 @@ use super::{
     authority::{self, Authorized},
     failure,
 };
-use crate::{WebState, prices::api::moved_products};
+use crate::WebState;
 
 /// Largest body of `POST /v1/items`, in bytes: a full batch of items of 32 KiB each.
 pub(crate) const BODY_SIZE_MAX: usize = 16 * 1024 * 1024;
@@ -103,7 +104,7 @@ async fn store(web: &WebState, fence: &Token, batch: MessageBatch) -> Result<Vec
     if batch.is_empty() {
         return Ok(Vec::new());
     }
-    // The leader may be storing a long price list. This flag makes it take shorter steps, so that it does not hold up
+    // The leader may be storing a long table. This flag makes it take shorter steps, so that it does not hold up
     // the items that arrive here, whether a scraper or another publisher has sent them.
     web.has_scraped_items.store(true, Ordering::Relaxed);
 
@@ -125,7 +126,7 @@ async fn store(web: &WebState, fence: &Token, batch: MessageBatch) -> Result<Vec
 /// Stores a batch in one transaction, with the rules that were committed before.
 async fn write_batch(web: WebState, fence: Token, mut batch: MessageBatch) -> Result<Vec<Receipt>, DatabaseError> {
     if let Some((head, defined)) = web.definitions.last_read().await {
-        moved_products::restore_ids(&web.database, &defined, &mut batch).await?;
+        moved::restore_ids(&web.database, &defined, &mut batch).await?;
         match web.database.store_batch_at(&fence, head, batch, &defined.rules).await? {
             Attempt::Stored(receipts) => return Ok(receipts),
             Attempt::Outdated(returned) => batch = returned,
@@ -133,7 +134,7 @@ async fn write_batch(web: WebState, fence: Token, mut batch: MessageBatch) -> Re
     }
 
     let defined = web.definitions.current().await?;
-    moved_products::restore_ids(&web.database, &defined, &mut batch).await?;
+    moved::restore_ids(&web.database, &defined, &mut batch).await?;
     web.database.store_batch(&fence, batch, &defined.rules).await
 }
 

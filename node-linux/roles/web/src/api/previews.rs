@@ -95,11 +95,12 @@ async fn list(
     settings.0.insert("upload".into(), true.into());
     let settings: FeedSettings = read(&web, Kind::Feed, settings)?;
     let permit = UPLOADS.acquire().await;
+    let reader = web.application.table_reader();
     let content = uploads::stored(&web, &sha256).await?;
     // The reading goes on if the client hangs up, so it keeps the permit.
     let report = task::blocking(move || {
         let _permit = permit;
-        symphony_feed::check_next(content, &settings, Scope::Whole, &memory).0
+        symphony_feed::check_next(reader, content, &settings, Scope::Whole, &memory).0
     })
     .await;
     let report = report.map_err(|_| Problem::unprocessable("the file is damaged"))?;
@@ -154,7 +155,8 @@ async fn try_rule(web: &WebState, mut rule: Rule) -> Result<RuleTrial, DatabaseE
     }
     changes.reverse();
 
-    let needed = dry_run::needed_items(&rule, &changes);
+    let observer = web.database.extension().observer();
+    let needed = dry_run::needed_items(&rule, &changes, &*observer);
     let (items, is_cut) = web.database.first_items_with_ids(&needed).await?;
     let items: HashMap<_, _> = items.into_iter().map(|item| (item.id.clone(), item)).collect();
     // Not all needed items were read, because they are too large. Leave out the changes whose item is missing.
@@ -162,7 +164,7 @@ async fn try_rule(web: &WebState, mut rule: Rule) -> Result<RuleTrial, DatabaseE
         changes.retain(|change| items.contains_key(&change.item_id) || !needed.contains(&change.item_id));
     }
 
-    let alerts = dry_run::alerts(&rule, &changes, &items);
+    let alerts = dry_run::alerts(&rule, &changes, &items, &*observer);
     let tried = changes.len();
     let reported = alerts.len();
     Ok(RuleTrial {

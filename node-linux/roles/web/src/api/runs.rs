@@ -52,7 +52,15 @@ async fn store(web: &WebState, fence: &Token, messages: &[RunMessage]) -> Result
 
     let write = async {
         let defined = web.definitions.current().await?;
-        RunWriter { database: &web.database, alerting: &web.alerting, defined: &defined, fence }.store(messages).await
+        RunWriter {
+            manager: &*web.application,
+            database: &web.database,
+            alerting: &web.alerting,
+            defined: &defined,
+            fence,
+        }
+        .store(messages)
+        .await
     };
     let gone = web.writes.observe(WriteKind::Runs, fence, Box::pin(write)).await;
     let gone = gone.map_err(|error| failure::upload_failed(web, fence, &error))?;

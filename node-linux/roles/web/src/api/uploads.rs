@@ -51,12 +51,12 @@ pub(crate) fn routes() -> Routes<WebState> {
 }
 
 /// Describes an operation whose body is a file.
-pub(crate) fn takes_file(operation: Operation) -> Operation {
+pub fn takes_file(operation: Operation) -> Operation {
     operation.takes_media("application/octet-stream", serde_json::json!({"type": "string", "format": "binary"}))
 }
 
 /// Reads a body that is a file. The caller must hold a permit of [`UPLOADS`].
-pub(crate) async fn read(body: Body) -> Result<Bytes, Problem> {
+pub async fn read(body: Body) -> Result<Bytes, Problem> {
     let too_large = format!("the file is incomplete, or has more than {} MiB", CONTENT_SIZE_MAX >> 20);
     match to_bytes(body, CONTENT_SIZE_MAX).await {
         Ok(content) if content.is_empty() => Err(Problem::unprocessable("the file is empty")),

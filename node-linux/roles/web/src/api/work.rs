@@ -93,10 +93,7 @@ async fn respond(web: &WebState, fence: &Token, request: WorkRequest) -> Result<
             WorkAnswer::Done
         }
         WorkRequest::KeepPicture { site, source, picture } => {
-            let defined = definitions.current().await?;
-            if let Some(product) = defined.product(&with_present_name(&defined, site).name) {
-                database.keep_product_picture(fence, product, &source, picture.as_deref()).await?;
-            }
+            web.application.keep_picture(web, fence, &current(site).await?.name, &source, picture.as_deref()).await?;
             WorkAnswer::Done
         }
         WorkRequest::Retire { site, ids, at_ms } => {

@@ -9,7 +9,7 @@ use serde::Deserialize as _;
 use symphony_config::{AlertSettings, Site, feed_of, list_link};
 use symphony_model::{
     alert::{Rule, Rules, Scope},
-    definition::{Definition, Kind, RuleTable, SiteTable, State},
+    definition::{Definition, Kind, ManagedSites, RuleTable, SiteTable, State},
     feed::{
         FeedSettings,
         link::{ListLink, feed_of_path},
@@ -19,19 +19,22 @@ use symphony_model::{
     secret::PLACEHOLDER,
     text,
 };
-use symphony_prices_model::watchlist::{TrackedProduct, TrackedSite};
+
+use crate::application::SiteManager;
 
 /// The sites, feeds and rules that are not removed.
 #[derive(Clone, Default)]
-pub(crate) struct Defined {
+pub struct Defined {
     /// The rules that are not paused.
-    pub(crate) rules: Arc<Rules>,
+    pub rules: Arc<Rules>,
     /// It stays the same `Arc` until a feed changes.
-    pub(crate) feeds: Arc<Feeds>,
+    pub feeds: Arc<Feeds>,
     /// The digests of the web nodes that have declared their files, by the ids of their sources.
     pub(crate) nodes: BTreeMap<String, String>,
-    /// The sites that are tracked products, by their names.
-    pub(crate) products: BTreeMap<String, Arc<TrackedSite>>,
+    /// The sites that the application manages.
+    pub managed: ManagedSites,
+    /// The ids of these sites, by their names.
+    managed_ids: HashMap<String, String>,
     sites: BTreeMap<Arc<str>, Arc<DefinedSite>>,
     /// The rows of feeds and rules, and of sites whose files differ.
     rows: BTreeMap<(Kind, String), Arc<Definition>>,
@@ -51,28 +54,29 @@ pub(crate) struct Defined {
 
 /// A site.
 #[derive(Debug)]
-pub(crate) struct DefinedSite {
+pub struct DefinedSite {
     pub(crate) id: String,
-    pub(crate) name: String,
+    /// Its present name.
+    pub name: String,
     /// See [`Site::hosts`].
     pub(crate) hosts: Vec<String>,
     pub(crate) tags: Vec<String>,
     /// The settings. A site from the API has its secrets here.
-    pub(crate) settings: SiteTable,
+    pub settings: SiteTable,
     pub(crate) is_paused: bool,
     /// Whether its items are still getting a new name.
     pub(crate) is_busy: bool,
     /// When a run was last asked for, by the database's clock. It only rises.
     pub(crate) wanted_at_ms: i64,
     /// Changes with the settings and the name.
-    pub(crate) version: u64,
+    pub version: u64,
     /// The id of each source that declares it, and whether its content counts. Empty for a site from the API.
     pub(crate) declared_by: Vec<(String, bool)>,
 }
 
 /// The feeds, in the order in which they claim a file: those from the API, and then those of files.
 #[derive(Debug, Default)]
-pub(crate) struct Feeds {
+pub struct Feeds {
     all: Vec<FeedSettings>,
     paused: HashSet<String>,
     /// The names of the feeds that no configuration file declares.
@@ -85,12 +89,13 @@ impl Feeds {
         feed_of(&self.all, path)
     }
 
-    /// Returns whether a file is a price list: it belongs to a feed, or was fetched or uploaded as a list.
+    /// Returns whether a file is a list: it belongs to a feed, or was fetched or uploaded as a list.
     pub(crate) fn is_path_of_list(&self, path: &str) -> bool {
         self.for_path(path).is_some() || feed_of_path(path).is_some()
     }
 
-    pub(crate) fn has(&self, name: &str) -> bool {
+    /// Returns whether a feed has this name.
+    pub fn has(&self, name: &str) -> bool {
         self.all.iter().any(|feed| feed.name == name)
     }
 
@@ -124,32 +129,22 @@ impl Feeds {
 
 impl Defined {
     /// Returns the sites, by their ids.
-    pub(crate) fn sites(&self) -> impl Iterator<Item = &DefinedSite> {
+    pub fn sites(&self) -> impl Iterator<Item = &DefinedSite> {
         self.sites.values().map(Arc::as_ref)
     }
 
-    pub(crate) fn site(&self, id: &str) -> Option<&DefinedSite> {
+    /// Returns the site with this id.
+    pub fn site(&self, id: &str) -> Option<&DefinedSite> {
         self.sites.get(id).map(Arc::as_ref)
     }
 
-    /// Returns the tracked product with this name.
-    pub(crate) fn product(&self, name: &str) -> Option<&TrackedSite> {
-        self.products.get(name).map(Arc::as_ref)
-    }
-
-    pub(crate) fn has_products(&self) -> bool {
-        !self.products.is_empty()
-    }
-
-    /// Returns the tracked product with this name, with the definitions that it owns.
-    pub(crate) fn tracked(&self, name: &str) -> Option<TrackedProduct<'_>> {
-        let site = self.product(name)?;
-        let DefinedSite { settings, version, .. } = self.site(&site.id)?;
-        Some(TrackedProduct { site, settings, version: *version, rule: self.own_rule(name) })
+    /// Returns whether the application manages the site with this name.
+    pub fn is_managed(&self, name: &str) -> bool {
+        self.managed.contains_key(name)
     }
 
     /// Returns the rule that was added with a site, which may be removed.
-    pub(crate) fn own_rule(&self, site: &str) -> Option<&Definition> {
+    pub fn own_rule(&self, site: &str) -> Option<&Definition> {
         self.rows.get(&(Kind::Rule, self.own_rules.get(site)?.clone())).map(Arc::as_ref)
     }
 
@@ -160,7 +155,7 @@ impl Defined {
     }
 
     /// Returns the present name of a site that may have been renamed.
-    pub(crate) fn present_name<'a>(&'a self, name: &'a str) -> &'a str {
+    pub fn present_name<'a>(&'a self, name: &'a str) -> &'a str {
         self.present_names.get(name).map_or(name, String::as_str)
     }
 
@@ -172,7 +167,7 @@ impl Defined {
     }
 
     /// Returns the names of all sites, feeds and rules.
-    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+    pub fn names(&self) -> impl Iterator<Item = &str> {
         self.sites().map(|site| site.name.as_str()).chain(self.rows.values().map(|row| row.name.as_str()))
     }
 
@@ -182,7 +177,7 @@ impl Defined {
     }
 
     /// Returns the rules of an item's site that choose the item.
-    pub(crate) fn rules_for<'a>(&'a self, item: &'a Item) -> impl Iterator<Item = &'a Definition> {
+    pub fn rules_for<'a>(&'a self, item: &'a Item) -> impl Iterator<Item = &'a Definition> {
         let text = text::searchable(item);
         self.rules_of(&item.site).filter(move |row| self.rule(row).is_ok_and(|rule| rule.chooses(item, &text)))
     }
@@ -206,10 +201,10 @@ impl Defined {
     }
 
     /// Takes a row that has changed. [`Defined::finish`] must follow.
-    pub(crate) fn apply(&mut self, row: Definition) {
+    pub(crate) fn apply(&mut self, row: Definition, manager: &dyn SiteManager) {
         let is_site = row.kind == Kind::Site;
         if is_site {
-            self.apply_site(&row);
+            self.apply_site(&row, manager);
         } else {
             self.stale.insert(row.kind);
         }
@@ -245,7 +240,7 @@ impl Defined {
             self.own_rules = Arc::new(self.find_own_rules());
             let rows = self.rows_of(Kind::Rule).filter(|row| row.state == State::Active);
             let (rules, faults) = compile(rows, |row| self.rule(row));
-            self.rules = Arc::new(Rules::from_iter(rules).with_products(self.products.keys().cloned()));
+            self.rules = Arc::new(Rules::from_iter(rules).with_managed_sites(self.managed.keys().cloned()));
             self.faults.insert(Kind::Rule, faults);
         }
         if stale.contains(&Kind::Feed) {
@@ -261,14 +256,14 @@ impl Defined {
         }
     }
 
-    fn apply_site(&mut self, row: &Definition) {
+    fn apply_site(&mut self, row: &Definition, manager: &dyn SiteManager) {
         let names = (!row.former_names.is_empty()).then(|| Arc::new((row.name.clone(), row.former_names.clone())));
         if self.renamed.get(&row.id) != names.as_ref() {
             self.renamed.remove(&row.id);
             self.renamed.extend(names.map(|names| (row.id.clone(), names)));
             self.stale.insert(Kind::Site);
         }
-        self.apply_product(row);
+        self.apply_managed(row, manager);
         if !row.exists() {
             self.sites.remove(row.id.as_str());
             return;
@@ -289,17 +284,23 @@ impl Defined {
         self.sites.insert(row.id.as_str().into(), Arc::new(site));
     }
 
-    fn apply_product(&mut self, row: &Definition) {
+    fn apply_managed(&mut self, row: &Definition, manager: &dyn SiteManager) {
         let name_before = self.sites.get(row.id.as_str()).map(|site| &site.name);
         // Another site may have taken that name meanwhile.
-        let name_before =
-            name_before.filter(|name| self.products.get(*name).is_some_and(|product| product.id == row.id));
-        let before = name_before.and_then(|name| self.products.remove(name));
-        let product = TrackedSite::from_definition(row);
-        if before.is_some() != product.is_some() {
+        let name_before = name_before.filter(|name| self.managed_ids.get(*name) == Some(&row.id));
+        if let Some(name) = name_before {
+            self.managed.remove(name);
+            self.managed_ids.remove(name);
+        }
+
+        let managed = manager.manage(row);
+        if name_before.is_some() != managed.is_some() {
             self.stale.insert(Kind::Rule);
         }
-        self.products.extend(product.map(|product| (row.name.clone(), Arc::new(product))));
+        if let Some(managed) = managed {
+            self.managed.insert(row.name.clone(), managed);
+            self.managed_ids.insert(row.name.clone(), row.id.clone());
+        }
     }
 
     /// Returns the present name of the only site whose items a rule chooses.
@@ -343,10 +344,10 @@ impl Defined {
         self.follow_renames(&mut rule);
         rule.site = self.site_of(row).map(str::to_owned);
 
-        let is_owner = |site: &String| self.products.contains_key(site) && self.own_rules.get(site) == Some(&row.id);
+        let is_owner = |site: &String| self.is_managed(site) && self.own_rules.get(site) == Some(&row.id);
         let is_for_all_items = rule.words.is_empty() && rule.field.is_none();
         if is_for_all_items && rule.site.as_ref().is_some_and(is_owner) {
-            rule.scope = if table.is_per_product() { Scope::Product } else { Scope::Variants };
+            rule.scope = if table.is_per_product() { Scope::WholeSite } else { Scope::OwnItems };
         }
         Ok(rule)
     }

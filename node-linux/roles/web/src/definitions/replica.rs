@@ -10,6 +10,7 @@ use symphony_model::definition::Kind;
 use symphony_store::{DatabaseError, DefinitionHead, Revised, Store};
 
 use super::Defined;
+use crate::application::SiteManager;
 
 /// Attempts to read a state of the definitions while they keep changing.
 const ATTEMPTS_MAX: u32 = 20;
@@ -42,7 +43,7 @@ impl Replica {
     }
 
     /// Reads what has changed. Begins anew in a new term, and if the database has been restored.
-    pub(crate) async fn refresh(&mut self, database: &Store) -> Result<(), DatabaseError> {
+    pub(crate) async fn refresh(&mut self, database: &Store, manager: &dyn SiteManager) -> Result<(), DatabaseError> {
         let mut head = database.definition_head().await?;
         for _ in 0..ATTEMPTS_MAX {
             if self.is_at(head) {
@@ -52,7 +53,7 @@ impl Replica {
                 *self = Self { term: head.term, ..Self::default() };
             }
             self.head = None;
-            self.read_up_to(database, head.revision).await?;
+            self.read_up_to(database, head.revision, manager).await?;
             if self.checksum == head.checksum {
                 let nodes = database.declaring_nodes().await?;
                 Arc::make_mut(&mut self.defined).finish(nodes);
@@ -69,7 +70,12 @@ impl Replica {
         Err(DatabaseError::Unavailable("the table definitions does not match its checksum in definition_head".into()))
     }
 
-    async fn read_up_to(&mut self, database: &Store, last: i64) -> Result<(), DatabaseError> {
+    async fn read_up_to(
+        &mut self,
+        database: &Store,
+        last: i64,
+        manager: &dyn SiteManager,
+    ) -> Result<(), DatabaseError> {
         while self.revision < last {
             let rows = database.revised_definitions(self.revision, last).await?;
             self.revision = rows.last().map_or(last, |row| row.revision);
@@ -77,7 +83,7 @@ impl Replica {
                 // Add the row's new mark to the checksum, and cancel its previous one.
                 self.checksum ^= mark ^ self.marks.insert((definition.kind, definition.id.clone()), mark).unwrap_or(0);
                 // This copies the definitions only if somebody still uses them.
-                Arc::make_mut(&mut self.defined).apply(definition);
+                Arc::make_mut(&mut self.defined).apply(definition, manager);
             }
         }
         Ok(())
@@ -115,7 +121,7 @@ mod tests {
     }
 
     async fn names(replica: &mut Replica, store: &Store) -> Vec<String> {
-        replica.refresh(store).await.unwrap();
+        replica.refresh(store, &crate::NoApplication).await.unwrap();
         replica.defined().sites().map(|site| site.name.clone()).collect()
     }
 

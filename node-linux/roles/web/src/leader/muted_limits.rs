@@ -128,7 +128,7 @@ async fn search(web: &WebState, inputs: &Inputs) -> Result<MutedSearch, Database
 
     let known = database.limit_sources().await?;
     let defined = web.definitions.current().await?;
-    Ok(MutedSearch::new(&searches, &known, |site| defined.product(site).is_some()))
+    Ok(MutedSearch::new(&searches, &known, |site| defined.is_managed(site)))
 }
 
 async fn recent_changes(database: &Store, site: Option<String>) -> Result<Vec<Change>, DatabaseError> {

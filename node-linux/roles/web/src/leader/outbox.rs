@@ -1,7 +1,7 @@
 //! Turns waiting alerts, ended runs and new files into rows of the outbox, on the leader. Managers send the rows.
 //!
 //! The way of an alert is [`bundle_alerts`]. Before it, `pace` may delay the alert after a burst, and `release` ends the wait
-//! for the first run of a site or for the round of a shop. `prices::leader::products` adds what is known of tracked products.
+//! for the first run of a site.
 
 mod pace;
 mod release;
@@ -10,16 +10,13 @@ use std::time::Duration;
 
 use symphony_config::FileMails;
 use symphony_model::{alert::Recipients, records::Token};
-use symphony_notify::preferences::MailServer;
-use symphony_store::{Bundle, DatabaseError};
+use symphony_notify::{Notices, preferences::MailServer};
+use symphony_store::{Bundle, DatabaseError, RunSummary};
 use tokio::time::Instant;
 
 use self::pace::Pace;
 use super::task::LeaderTask;
-use crate::{
-    WebState,
-    prices::leader::products::{self, TrackedProducts},
-};
+use crate::WebState;
 
 /// Time between searches for alerts that are due.
 const EVERY: Duration = Duration::from_secs(1);
@@ -55,7 +52,7 @@ pub(crate) async fn run(web: WebState) {
 
 /// Turns due alerts into rows of the outbox, one for the same recipients. Returns whether a webhook may have more.
 async fn bundle_alerts(web: &WebState, token: &Token, pace: &mut Pace) -> Result<bool, DatabaseError> {
-    let WebState { database, alerting, .. } = web;
+    let WebState { database, alerting, application, .. } = web;
     // The store identifies recipients by a hash. The alerts with the same hash are bundled together.
     let mut due_hashes = database.due_recipients().await?;
     pace.remove_pausing(&mut due_hashes, Instant::now());
@@ -63,15 +60,22 @@ async fn bundle_alerts(web: &WebState, token: &Token, pace: &mut Pace) -> Result
         return Ok(false);
     }
 
-    let tracked = TrackedProducts::read(web).await?;
+    let labels = application.labels(database, None).await?;
+    let phrasing_for = application.alert_phrasing(web).await?;
     let usual = usual_recipients(web).await?;
 
     // The store limits the size of a transaction, so one call may take only the first hashes.
     let mut has_more = false;
     while !due_hashes.is_empty() {
         let word = |recipients: &Recipients, mut bundle: Bundle| {
+            // A webhook gets the changes as they are stored.
+            let Bundle::Mail(changes) = &mut bundle else { return alerting.notices().alerts(recipients, bundle) };
+
+            // The phrasing comes first, because it finds the changes by the names that the labels replace.
+            let notices = Notices::new(&alerting.pages(), phrasing_for(&changes.first));
+            labels.apply_to_changes(&mut changes.first);
             let mut recipients = recipients.clone();
-            let notices = tracked.prepare(alerting.notices(), &mut recipients, &mut bundle);
+            recipients.rival.iter_mut().for_each(|site| labels.apply_to_site(site));
             notices.alerts(&recipients, bundle)
         };
         let outcomes = database.bundle_alerts_for(token, &due_hashes, &usual, word).await?;
@@ -105,7 +109,7 @@ async fn usual_recipients(web: &WebState) -> Result<Vec<String>, DatabaseError> 
 
 /// Marks the summaries of ended runs as done, each with a mail if one is wanted. Returns whether more summaries may be due.
 async fn close_summaries(web: &WebState, token: &Token) -> Result<bool, DatabaseError> {
-    let WebState { database, config, alerting, .. } = web;
+    let WebState { database, config, alerting, application, .. } = web;
     let mut summaries = database.due_summaries().await?;
     if summaries.is_empty() {
         return Ok(false);
@@ -116,12 +120,20 @@ async fn close_summaries(web: &WebState, token: &Token) -> Result<bool, Database
     for summary in &mut summaries {
         let mut mail = None;
         if wants_mails && summary.changes.total() > 0 {
-            let shop = products::label_summary(database, summary).await?;
-            mail = Some(alerting.notices().run_summary(summary, shop.as_deref()));
+            let labels = application.labels(database, Some(&named_sites(summary))).await?;
+            labels.apply_to_changes(&mut summary.changes.first);
+            mail = Some(alerting.notices().run_summary(summary, labels.name(&summary.site)));
         }
         database.close_summary(token, summary, mail).await?;
     }
     Ok(true)
+}
+
+/// Returns the sites that the changes of a summary name, and its own site.
+fn named_sites(summary: &RunSummary) -> Vec<&str> {
+    let values = summary.changes.first.iter().map(|change| &change.values);
+    let rivals = values.flat_map(|values| values.undercuts.iter().chain(&values.undercut_by));
+    rivals.map(|offer| offer.site.as_str()).chain([summary.site.as_str()]).collect()
 }
 
 /// Writes the mail that new files share, if it is due.

@@ -9,7 +9,7 @@ use tokio::time::Interval;
 use crate::{WebState, leadership::LeadershipHandle, ticks::every};
 
 /// Paces the cycles of one task, and logs its failures.
-pub(crate) struct LeaderTask {
+pub struct LeaderTask {
     leadership: LeadershipHandle,
     database: Store,
     ticks: Interval,
@@ -19,14 +19,15 @@ pub(crate) struct LeaderTask {
 }
 
 impl LeaderTask {
-    pub(crate) fn new(web: &WebState, interval: Duration, failure_message: &'static str) -> Self {
+    /// Returns a task with a cycle in each `interval`. The first of several failures is logged with `failure_message`.
+    pub fn new(web: &WebState, interval: Duration, failure_message: &'static str) -> Self {
         let leadership = web.leadership.clone();
         let database = web.database.clone();
         Self { leadership, database, ticks: every(interval), failure_message, has_failed: false }
     }
 
     /// Waits for the next cycle in which this node leads, and returns its fence token.
-    pub(crate) async fn next(&mut self) -> Token {
+    pub async fn next(&mut self) -> Token {
         loop {
             self.ticks.tick().await;
             self.database.rest().await;
@@ -42,7 +43,7 @@ impl LeaderTask {
     }
 
     /// Takes the result of a cycle. If another leader holds the fence, the promotion of this node ends.
-    pub(crate) fn finish(&mut self, token: &Token, result: Result<(), DatabaseError>) {
+    pub fn finish(&mut self, token: &Token, result: Result<(), DatabaseError>) {
         let had_failed = std::mem::take(&mut self.has_failed);
         match result {
             Ok(()) => {}

@@ -70,7 +70,7 @@ pub(super) async fn rules(database: &Store, defined: &Defined) -> Result<Vec<Pro
 }
 
 /// Returns whether it is certain that there is no mail server. In a cluster, only the managers know their `mail.url`.
-pub(crate) async fn lacks_mail_server(web: &WebState) -> Result<bool, DatabaseError> {
+pub async fn lacks_mail_server(web: &WebState) -> Result<bool, DatabaseError> {
     if !web.is_standalone || web.config.mail.url.is_some() {
         return Ok(false);
     }

@@ -6,7 +6,7 @@ use symphony_model::feed::ListState;
 /// What a problem is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, schemars::JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum ProblemKind {
+pub enum ProblemKind {
     /// The database is damaged.
     Damage,
     /// A member, a server or a certificate has a lasting fault.
@@ -29,23 +29,25 @@ pub(crate) enum ProblemKind {
 
 /// A problem that needs the user's attention.
 #[derive(Clone, Debug, Serialize, schemars::JsonSchema)]
-pub(crate) struct ProblemEntry {
-    pub(crate) kind: ProblemKind,
+pub struct ProblemEntry {
+    #[expect(missing_docs, reason = "the API describes it by its type")]
+    pub kind: ProblemKind,
     /// What is affected.
-    pub(crate) title: String,
+    pub title: String,
     /// What has happened.
-    pub(crate) cause: String,
+    pub cause: String,
     /// What the user can do.
-    pub(crate) remedy: String,
+    pub remedy: String,
     /// The path of the page for the remedy.
-    pub(crate) page: String,
+    pub page: String,
     /// The number of problems that it stands for. Each dead letter, mail or file is one.
-    pub(crate) count: u64,
+    pub count: u64,
     /// When it began, in milliseconds since the Unix epoch. Only faults and dead letters have it.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) since_ms: Option<i64>,
+    pub since_ms: Option<i64>,
+    /// The part that the API leaves out.
     #[serde(skip)]
-    pub(crate) detail: Option<ProblemDetail>,
+    pub detail: Option<ProblemDetail>,
 }
 
 impl ProblemEntry {
@@ -64,12 +66,13 @@ impl ProblemEntry {
 
 /// What only a user who is logged in gets on the Problems page.
 #[derive(Clone, Debug)]
-pub(crate) enum ProblemDetail {
+pub enum ProblemDetail {
     /// The error of a mail server that is set, and fails. It may quote an address.
     MailServerError(String),
     /// Any other error that may quote an address, such as that of a channel.
     Error(String),
     /// The buttons that decide about a price list, and the texts that may quote it.
+    #[expect(missing_docs, reason = "the variant describes its fields")]
     List { id: i64, state: ListState, reason: String, evidence: Vec<String> },
     /// The button that forgets lost managers and scrapers.
     LostReplicas,

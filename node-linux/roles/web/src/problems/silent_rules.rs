@@ -56,9 +56,9 @@ pub(super) async fn read(web: &WebState, defined: &Defined) -> Result<Vec<Proble
     let current = muted.present().filter(|muted| defined.rules.iter().any(|rule| is_of_rule(muted, rule)));
     let mut entries: Vec<_> = current.map(muted_entry).collect();
 
-    // Skip the rules about a tracked product. The watchlist reports its problems.
-    let is_of_product = |rule: &&Rule| rule.site.as_ref().is_some_and(|site| defined.product(site).is_some());
-    let rules: Vec<_> = defined.rules.iter().filter(|rule| !is_of_product(rule)).collect();
+    // Skip the rules about a managed site. The application reports its problems.
+    let is_of_managed = |rule: &&Rule| rule.site.as_ref().is_some_and(|site| defined.is_managed(site));
+    let rules: Vec<_> = defined.rules.iter().filter(|rule| !is_of_managed(rule)).collect();
     for rule in &rules {
         for group in rule.needs() {
             if searches.are_all_unmet(rule, &group).await? {

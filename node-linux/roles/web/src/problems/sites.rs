@@ -16,10 +16,9 @@ const UNREADABLE_REMEDY: &str =
     "Try its address in your browser. Then open the site here, and check it again, edit it or pause it.";
 const OVERDUE_REMEDY: &str = "Look under Pipeline whether the scraper and the queue work.";
 
-/// Returns the problems of the active sites, except those of tracked products.
+/// Returns the problems of the active sites, except those that the application manages.
 pub(super) async fn read(database: &Store, defined: &Defined) -> Result<Vec<ProblemEntry>, DatabaseError> {
-    let sites: Vec<_> =
-        defined.sites().filter(|site| !site.is_paused && defined.product(&site.name).is_none()).collect();
+    let sites: Vec<_> = defined.sites().filter(|site| !site.is_paused && !defined.is_managed(&site.name)).collect();
     let names: Vec<_> = sites.iter().map(|site| site.name.as_str()).collect();
     let now_ms = database.now_ms().await?;
     let suspects = database.suspect_sites(&names, now_ms).await?;

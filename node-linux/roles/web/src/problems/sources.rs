@@ -1,30 +1,13 @@
-//! Products and price lists that are not read or are ambiguous.
+//! Lists that are not read or are ambiguous.
 
 use std::collections::HashMap;
 
 use symphony_model::{feed::ListState, number::NumberColumns};
-use symphony_notify::{describe_list_state, encoded, list_page, product_page};
+use symphony_notify::{describe_list_state, encoded, list_page};
 use symphony_store::{DatabaseError, Store};
 
 use super::entry::{ProblemDetail, ProblemEntry, ProblemKind};
-use crate::{WebState, definitions::Defined, prices::watchlist};
-
-pub(super) async fn products(web: &WebState) -> Result<Vec<ProblemEntry>, DatabaseError> {
-    let entries = watchlist::with_problems(web).await?.into_iter().filter_map(|product| {
-        let problem = product.problem?;
-        Some(ProblemEntry {
-            kind: ProblemKind::Product,
-            title: format!("{} ({})", product.title, product.shop),
-            cause: problem.text,
-            remedy: problem.remedy,
-            page: product_page(&product.name),
-            count: 1,
-            since_ms: None,
-            detail: None,
-        })
-    });
-    Ok(entries.collect())
-}
+use crate::definitions::Defined;
 
 pub(super) async fn links(database: &Store) -> Result<Vec<ProblemEntry>, DatabaseError> {
     let entries = database.failing_links().await?.into_iter().map(|link| ProblemEntry {

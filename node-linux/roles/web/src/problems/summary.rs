@@ -11,7 +11,7 @@ const AGE_MAX: Duration = Duration::from_secs(1);
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ProblemSummary {
     pub(crate) total: u64,
-    /// The gravest problem that is not one of a product. The watchlist shows those by itself.
+    /// The gravest problem that is not one of a managed site. The application shows those by itself.
     pub(crate) headline: Option<ProblemEntry>,
 }
 

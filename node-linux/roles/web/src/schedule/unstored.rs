@@ -1,6 +1,6 @@
 //! Keeps the results of checks that have found nothing new in memory for a while, so that they share a commit.
 //!
-//! Such a result comes with a scraper's poll instead of the queue. That happens only for tracked products, and only if this
+//! Such a result comes with a scraper's poll instead of the queue. That happens only for managed sites, and only if this
 //! node is the sole writer of its database, as in `serve`. The schedules of these sites are not saved before their results.
 //! If the process dies, both are lost, and the checks are repeated.
 

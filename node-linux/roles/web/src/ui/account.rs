@@ -1,6 +1,6 @@
 //! The login, and the Settings page.
 
 mod channels;
-pub(crate) mod login;
+pub mod login;
 mod mail;
-pub(crate) mod settings;
+pub mod settings;

@@ -17,13 +17,13 @@ use super::{
 };
 use crate::{
     WebState,
-    api::{OPENAPI, leader_api},
+    api::{self, leader_api},
 };
 
 static CONTENT: OnceLock<Markup> = OnceLock::new();
 
 fn render(web: &WebState) -> Markup {
-    let manager = (web.manager_openapi)(leader_api());
+    let manager = (web.manager_openapi)(leader_api(&*web.application));
     html! {
         div.heading { h1 { "API" } p.muted { a href="#web" { "Web node" } " · " a href="#manager" { "Manager" } } }
         p {
@@ -31,16 +31,16 @@ fn render(web: &WebState) -> Markup {
                     `Authorization: Bearer TOKEN`. Errors are problem details (RFC 9457), with the reason in `detail`. \
                     Times that end in `_at_ms` are milliseconds since the Unix epoch."))
         }
-        (Reference(&OPENAPI).section("web"))
+        (Reference(api::document(&web)).section("web"))
         (Reference(&manager).section("manager"))
     }
 }
 
 /// Returns the routes of the page and of both documents. A reader may reach only one of the two servers.
 pub(super) fn routes() -> Router<WebState> {
-    Router::new().route("/app/api", get(page)).route("/app/api/web.json", get(|| async { Json(&*OPENAPI) })).route(
+    Router::new().route("/app/api", get(page)).route("/app/api/web.json", get(api::send_document)).route(
         "/app/api/manager.json",
-        get(async |State(web): State<WebState>| Json((web.manager_openapi)(leader_api()))),
+        get(async |State(web): State<WebState>| Json((web.manager_openapi)(leader_api(&*web.application)))),
     )
 }
 

@@ -1,5 +1,5 @@
 //! The parts that every page has: the HTML around its content, the HTTP headers, and the assets.
 
 pub(crate) mod assets;
-pub(crate) mod layout;
-pub(crate) mod response;
+pub mod layout;
+pub mod response;

@@ -1,10 +1,10 @@
 //! The pages about stored items: Items, Changes, and the page of one item with its sections.
 
 pub(crate) mod changes;
-pub(crate) mod chart;
-pub(crate) mod item;
+pub mod chart;
+pub mod item;
 pub(super) mod item_trace;
-pub(crate) mod items;
+pub mod items;
 mod numbers;
-pub(super) mod price_history;
+pub mod price_history;
 pub(crate) mod record_table;

@@ -1,8 +1,9 @@
 //! The pages that choose what is tracked and reported: Sites and Rules, with their forms.
 
 pub(crate) mod erase;
-pub(crate) mod new_site;
+mod money_inputs;
+pub mod new_site;
 pub(crate) mod rules;
-pub(crate) mod site;
-mod site_card;
+pub mod site;
+pub mod site_card;
 pub(crate) mod sites;

@@ -1,8 +1,9 @@
 //! Pieces of HTML that several pages show: values, times, and the filters and links of lists.
 
-pub(crate) mod fields;
-pub(crate) mod list;
+pub mod fields;
+pub mod list;
+pub mod money;
 pub(crate) mod overview;
-pub(crate) mod rule_summary;
-pub(crate) mod time;
-pub(crate) mod value;
+pub mod rule_summary;
+pub mod time;
+pub mod value;

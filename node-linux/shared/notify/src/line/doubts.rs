@@ -29,27 +29,3 @@ fn describe_value(value: &Value) -> String {
         None => short_value(Some(value)),
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-    use symphony_model::alert::Recipients;
-
-    use super::*;
-    use crate::line::{
-        Line,
-        tests::{change, offer},
-    };
-
-    #[test]
-    fn a_line_tells_both_values_of_a_doubt() {
-        let mut new = offer("€199", 1);
-        new["_doubts"] =
-            json!({"price": {"reason": "declared", "value": new["price"], "other": offer("€249", 1)["price"]}});
-        assert_eq!(
-            Line::new(&change(ChangeKind::Changed, "Oak table", offer("€249", 1), new), &Recipients::default())
-                .description(),
-            "€249 → €199, −20 % (in doubt: the page shows €199, but its data say €249)"
-        );
-    }
-}

@@ -20,7 +20,7 @@ pub struct Output {
 
 /// The client of an export.
 #[derive(Clone)]
-pub(super) struct Client {
+pub struct Client {
     /// An empty part marks the end of a complete body.
     parts: mpsc::Sender<Vec<u8>>,
     runtime: Handle,
@@ -47,7 +47,8 @@ pub(super) fn written_by(write: impl FnOnce(&mut Output) -> io::Result<()> + Sen
 }
 
 impl Output {
-    pub(super) fn client(&self) -> Client {
+    /// Returns the client, through which the thread waits for the database.
+    pub fn client(&self) -> Client {
         self.client.clone()
     }
 
@@ -72,7 +73,7 @@ impl Write for Output {
 
 impl Client {
     /// Blocks until `work` is done, or the client has left.
-    pub(super) fn wait_for<T, E>(&self, work: impl Future<Output = Result<T, E>>) -> io::Result<T>
+    pub fn wait_for<T, E>(&self, work: impl Future<Output = Result<T, E>>) -> io::Result<T>
     where
         E: std::error::Error + Send + Sync + 'static,
     {

@@ -54,7 +54,7 @@ impl ExportFormat {
     }
 
     /// Writes a table. JSON Lines has the rows themselves, and the other formats have their `cells`.
-    pub(super) fn write<T: Serialize>(
+    pub fn write<T: Serialize>(
         self,
         output: &mut dyn Write,
         headings: &[impl AsRef<str>],

@@ -7,15 +7,19 @@ use std::{io, iter};
 use serde::Deserialize;
 use symphony_model::{
     change::{Change, ChangeKind, ChangeQuery},
-    listing::{ItemSelection, ListedItem, SiteState, sources::Staleness},
+    listing::{ItemSelection, ListedItem, SiteState},
     records::{Page, StoredFile},
     stock::Stock,
     table::Cell,
 };
-use symphony_prices_model::comparison::{ComparedProduct, ComparisonSelection, Grouping};
 use symphony_store::{DatabaseError, ItemScan, Store};
 
-use super::{ExportFormat, body::Output, item_columns::ItemSurvey};
+use super::{
+    ExportFormat,
+    body::Output,
+    cells::{number, percent, rows_of, text, time, words},
+    item_columns::ItemSurvey,
+};
 
 /// Files that are read at once.
 const PAGE_LEN: u32 = 200;
@@ -201,71 +205,4 @@ impl List for FileSelection {
             vec![path, number(file.size), content_type, modified_at, stored_at, sha256]
         })
     }
-}
-
-impl List for ComparisonSelection {
-    const NAME: &str = "comparison";
-
-    async fn check(&self, database: &Store) -> Result<(), DatabaseError> {
-        database.compare(self.clone(), None, Some(1)).await.map(drop)
-    }
-
-    fn export(self, database: &Store, format: ExportFormat, output: &mut Output) -> io::Result<()> {
-        let client = output.client();
-        let has_staleness = self.by == Grouping::Shop;
-        let columns = client.wait_for(database.comparison_columns(self))?;
-        let sources = columns.names();
-        let positions = client.wait_for(database.compared_positions(&columns));
-        let (positions, failure) = positions.map_or_else(|error| (Vec::new(), Some(Err(error))), |all| (all, None));
-        let batches =
-            positions.chunks(200).map(|some| client.wait_for(database.compared_products(&columns, some.into())));
-        let own = words("title gtin cheapest difference difference_currency difference_percent");
-        let of_source = words(if has_staleness { "price currency stock stale" } else { "price currency stock" });
-        let source_headings = |source| of_source.iter().map(move |column| format!("{source} {column}"));
-        let headings: Vec<_> =
-            own.into_iter().map(str::to_owned).chain(sources.iter().flat_map(source_headings)).collect();
-        format.write(output, &headings, rows_of(failure.into_iter().chain(batches)), |product: ComparedProduct| {
-            let ComparedProduct { title, gtin, offers, difference, difference_percent } = product;
-            let cheapest: Vec<_> = offers.iter().filter(|offer| offer.cheapest).map(|offer| &*offer.source).collect();
-            let mut cells = vec![Cell::Text(title), text(gtin), Cell::Text(cheapest.join(", "))];
-            cells.extend(Cell::money(difference.as_ref()));
-            cells.push(difference_percent.map_or(Cell::Empty, number));
-            for source in &sources {
-                let offer = offers.iter().find(|offer| offer.source == *source);
-                cells.extend(Cell::money(offer.and_then(|offer| offer.price.as_ref())));
-                cells.push(text(offer.and_then(|offer| offer.stock).map(Stock::name)));
-                if has_staleness {
-                    cells.push(text(offer.and_then(|offer| offer.stale).map(Staleness::name)));
-                }
-            }
-            cells
-        })
-    }
-}
-
-fn rows_of<T>(batches: impl Iterator<Item = io::Result<Vec<T>>>) -> impl Iterator<Item = io::Result<T>> {
-    batches.flat_map(|batch| match batch {
-        Ok(rows) => rows.into_iter().map(Ok).collect(),
-        Err(error) => vec![Err(error)],
-    })
-}
-
-fn words(text: &str) -> Vec<&str> {
-    text.split(' ').collect()
-}
-
-fn text(text: Option<impl Into<String>>) -> Cell {
-    text.map_or(Cell::Empty, Cell::text)
-}
-
-fn number(number: impl ToString) -> Cell {
-    Cell::Number(number.to_string())
-}
-
-fn time(at_ms: Option<i64>) -> Cell {
-    at_ms.map_or(Cell::Empty, Cell::Time)
-}
-
-fn percent(hundredths: Option<i64>) -> Cell {
-    hundredths.map_or(Cell::Empty, |hundredths| number(hundredths as f64 / 100.0))
 }

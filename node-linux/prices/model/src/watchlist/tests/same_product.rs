@@ -14,8 +14,9 @@ impl Tracked {
     /// Checks a page as a scraper and the store do. Returns the events, and whether the user is asked.
     fn visits(&mut self, url: &str, text: &str) -> (Vec<Event>, bool) {
         let items = page(url, text);
-        let seen = Identity::from_items(&items);
-        let is_other = self.product.expected(&self.site).identity.is_some_and(|known| !known.matches(&seen));
+        let seen = identity::from_items(&items);
+        let is_other =
+            self.product.expected(&self.site).identity.is_some_and(|known| !identity::matches(&known, &seen));
         let mut result = self.result(is_other.then_some(ProblemCause::OtherProduct));
         let found = result.product.as_mut().unwrap();
         found.settings = self.site.hashes;

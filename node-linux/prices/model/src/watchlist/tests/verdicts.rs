@@ -18,7 +18,7 @@ impl Tracked {
     }
 
     /// Returns the verdict as the list has it. It must agree with the history.
-    fn verdict(&self) -> Option<Verdict> {
+    fn verdict(&self) -> Option<PriceVerdict> {
         let mut row = ProductRow {
             summary: self.product.summary.clone(),
             last_check_at_ms: Some(self.now_ms),

@@ -12,7 +12,7 @@
 use crate::{
     cell::Row,
     columns::roles::role_of,
-    values::price::{amount_of, has_amount, has_digit, is_withheld},
+    values::money::{amount_of, has_amount, has_digit, is_withheld},
     vocabulary::hint::Hint,
 };
 

@@ -11,7 +11,7 @@ use crate::{
     cell::{Cell, Row},
     values::{
         currency, date, identifier,
-        price::{CellPrice, amount_of, has_digit, is_withheld},
+        money::{CellAmount, amount_of, has_digit, is_withheld},
         stock,
     },
     vocabulary::{compact, hint::Hint, is_in, is_unit},
@@ -153,7 +153,7 @@ impl<'r> Profile<'r> {
     }
 
     /// Counts the cells with an amount that passes the test.
-    fn amounts(&self, test: impl Fn(&CellPrice<'_>) -> bool) -> usize {
+    fn amounts(&self, test: impl Fn(&CellAmount<'_>) -> bool) -> usize {
         self.count(|cell| amount(cell).is_some_and(|it| test(&it)))
     }
 
@@ -172,7 +172,7 @@ fn is_most(part: usize, whole: usize) -> bool {
 }
 
 /// Returns the amount in a cell. `R10` is more often a code than ten rand.
-fn amount(cell: &Cell) -> Option<CellPrice<'_>> {
+fn amount(cell: &Cell) -> Option<CellAmount<'_>> {
     let is_one_word = cell.text.bytes().all(|byte| byte.is_ascii_alphanumeric());
     amount_of(cell).filter(|it| cell.is_number || it.sign.is_none() || !is_one_word)
 }

@@ -13,13 +13,13 @@ use crate::{
     columns::roles::{self, role_of},
     formats::table::View,
     remarks::Remarks,
-    rows::parse::STOCK_FIELD,
+    rows::stock::STOCK_FIELD,
     values::number::{Hints, NumberStatistics, Separators, SurveyedColumn},
     vocabulary::{CODES, hint::NumberHeading},
 };
 
 /// The notations in the rows of a list.
-pub(super) struct NumberSurvey {
+pub struct NumberSurvey {
     columns: Vec<NumberStatistics>,
     /// The columns whose cells are not counted, because they become no field with numbers.
     skipped: [bool; COLUMNS_MAX],
@@ -47,7 +47,7 @@ impl SeparatorEvidence {
 }
 
 impl NumberSurvey {
-    pub(super) fn new(layout: &Layout, settings: &FeedSettings) -> Self {
+    pub(crate) fn new(layout: &Layout, settings: &FeedSettings) -> Self {
         let named: Vec<_> = settings.number_columns.iter().filter_map(|it| layout.headings.column(it)).collect();
         let identifiers = layout.identifiers().filter(|column| !named.contains(column));
         let ignored = layout.headings.ignored.keys().copied();
@@ -56,7 +56,7 @@ impl NumberSurvey {
         Self { columns: Vec::new(), skipped, stock: NumberStatistics::default() }
     }
 
-    pub(super) fn add(&mut self, layout: &Layout, row: &Row) {
+    pub(crate) fn add(&mut self, layout: &Layout, row: &Row) {
         self.columns.resize_with(self.columns.len().max(row.cells.len()), NumberStatistics::default);
         for ((statistics, cell), is_skipped) in self.columns.iter_mut().zip(&row.cells).zip(&self.skipped) {
             if !is_skipped {
@@ -71,7 +71,7 @@ impl NumberSurvey {
     }
 
     /// Returns the columns by the names of their fields, once the `layout` has those.
-    pub(super) fn finish(
+    pub(crate) fn finish(
         self,
         layout: &Layout,
         Context { settings, memory, .. }: Context<'_>,
@@ -110,7 +110,7 @@ impl Layout {
     /// Returns the separators that the prices and the other columns show, apart from the field `except`.
     pub(crate) fn evidence(&self, except: Option<&str>) -> SeparatorEvidence {
         let mut evidence = SeparatorEvidence::default();
-        evidence.certain.add(self.prices.separator());
+        evidence.certain.add(self.separator);
         for (_, column) in self.surveyed.iter().filter(|(field, _)| Some(field.as_str()) != except) {
             let kind = if column.proves_separator() { &mut evidence.certain } else { &mut evidence.possible };
             *kind = kind.union(column.evidence());
@@ -129,7 +129,7 @@ impl Layout {
 
             let hints = Hints {
                 setting: settings.separator(),
-                prices: self.prices.separator(),
+                prices: self.separator,
                 columns: of_sheet.separator().or_else(|| of_sheet.union(other_sheets).separator()),
                 changes_only: settings.changes_only,
             };

@@ -10,7 +10,7 @@
 use super::quotes::{Split, split_escaped};
 use crate::{
     cell::Cell,
-    values::price::{amount_of, is_withheld},
+    values::money::{amount_of, is_withheld},
 };
 
 /// Most lines that are compared with the last one.

@@ -7,7 +7,7 @@ use crate::{
         names::{self, is_currency},
         outer_currency::StatedCurrency,
     },
-    values::price::{has_digit, sign_of},
+    values::money::{has_digit, sign_of},
 };
 
 /// Returns the currency in a value outside the rows. `"currency": {"code": "EUR"}` counts too.

@@ -9,7 +9,7 @@ use symphony_model::{item::Money, table::as_text};
 use crate::{
     cell::{COLUMNS_MAX, Cell},
     formats::workbook::plain_number,
-    values::price::sign_of,
+    values::money::sign_of,
 };
 
 /// Most objects around a member with a column of its own. A deeper object stays a text of JSON, as each array does.

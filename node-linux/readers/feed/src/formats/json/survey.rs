@@ -13,7 +13,7 @@ use crate::{
     cell::COLUMNS_MAX,
     columns::roles::role_of,
     formats::{inheritance::Topic, names},
-    vocabulary::{compact, price_heading::PriceHeading},
+    vocabulary::{compact, money_heading::MoneyHeading},
 };
 
 /// Most arrays around a row, within an object of the list. A category has products, these colours, and these sizes.
@@ -89,7 +89,7 @@ impl<'a> Survey<'a> {
         self.collect("", self.top, &mut found);
 
         let is_set = self.settings.named_sheet().is_some_and(|name| self.has_array(name));
-        let is_without_price = self.settings.columns.get(&ColumnRole::Price).is_some_and(String::is_empty);
+        let is_plain = self.settings.columns.get(&ColumnRole::Price).is_some_and(String::is_empty);
         let lacks_a_price = || {
             let mut outer = self.nested.iter().filter(|(path, it)| it.parent.is_empty() && found.contains_key(*path));
             outer.any(|(_, array)| array.has_owner_without_price)
@@ -97,7 +97,7 @@ impl<'a> Survey<'a> {
         // Objects with prices of their own are the rows unless the feed says otherwise, so that items keep their ids.
         let is_split = match self.memory {
             _ if is_set => true,
-            _ if is_without_price => false,
+            _ if is_plain => false,
             FeedMemory::New => lacks_a_price(),
             FeedMemory::Items => false,
             FeedMemory::Reading(last) => last.has_variants || !self.top.has_price,
@@ -166,7 +166,7 @@ impl<'a> Survey<'a> {
         let last_price = self.memory.reading().and_then(|last| last.heading(ColumnRole::Price));
         let is_chosen = set_price.into_iter().chain(last_price).any(|price| compact(price) == compact(heading));
         let role = role_of(heading);
-        let is_price = role.is_none() && PriceHeading::parse(heading).is_some_and(|price| !price.is_vague);
+        let is_price = role.is_none() && MoneyHeading::parse(heading).is_some_and(|price| !price.is_vague);
 
         let meaning = Contents {
             has_price: is_chosen || is_price,

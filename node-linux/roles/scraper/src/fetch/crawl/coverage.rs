@@ -2,11 +2,11 @@
 //!
 //! The signs are:
 //!
-//! - More than a tenth of the products are known only from earlier runs: no list or sitemap leads to them any more.
-//! - A list with products continues only by a button such as "Load more".
+//! - More than a tenth of the items are known only from earlier runs: no list or sitemap leads to them any more.
+//! - A list with items continues only by a button such as "Load more".
 //! - The search has ended with links that it has not followed.
 //!
-//! The last two do not count if the sitemaps lead to products, and no link has led to a product that they lack.
+//! The last two do not count if the sitemaps lead to items, and no link has led to an item that they lack.
 
 use std::{collections::HashSet, fmt};
 
@@ -22,21 +22,21 @@ use crate::{
     state::routes::PageStatus,
 };
 
-/// The lists and sitemaps count as broken if they lack more than one in this many products. Every shop has a few products
+/// The lists and sitemaps count as broken if they lack more than one in this many items. Every shop has a few items
 /// that it no longer lists.
-const PRODUCTS_PER_UNLINKED: usize = 10;
+const ITEMS_PER_UNLINKED: usize = 10;
 
 /// Most lists with a button for more that are noted.
 const SCRIPTED_LISTS_MAX: usize = 100;
 
 #[derive(Default)]
 pub(super) struct Coverage {
-    /// The number of pages with a product.
-    products: usize,
-    /// The product pages that were visited only because earlier runs know them. Sold-out products are not among them,
+    /// The number of pages with an item.
+    item_pages: usize,
+    /// The item pages that were visited only because earlier runs know them. Sold-out items are not among them,
     /// because sitemaps and lists often leave those out.
     unlinked: Vec<PageId>,
-    /// The first product that a link has led to, although sitemaps work.
+    /// The first item that a link has led to, although sitemaps work.
     unlisted: Option<Url>,
     /// The pages that only a button continues.
     scripted_lists: Vec<(PageId, Url)>,
@@ -50,13 +50,13 @@ impl Crawl<'_> {
         if !self.statistics.limits_reached.is_empty() {
             return;
         }
-        let Coverage { products, mut unlinked, unlisted, scripted_lists, .. } = std::mem::take(&mut self.coverage);
+        let Coverage { item_pages, mut unlinked, unlisted, scripted_lists, .. } = std::mem::take(&mut self.coverage);
 
         unlinked.retain(|page_id| self.frontier.routes.get(page_id).is_some_and(|route| !route.is_linked));
         let example = unlinked.first().and_then(|page_id| self.history.known.pages.get(page_id));
         if let Some(example) = example.filter(|_| self.exploration.is_searching) {
             let reason = format!("no list or sitemap leads to {} known products any more", unlinked.len());
-            if unlinked.len() * PRODUCTS_PER_UNLINKED > products {
+            if unlinked.len() * ITEMS_PER_UNLINKED > item_pages {
                 self.doubt_coverage(
                     &format!("{reason}; they are still read, but new ones may be missed"),
                     &example.url,
@@ -66,11 +66,11 @@ impl Crawl<'_> {
             }
         }
 
-        let are_sitemaps_enough = self.exploration.has_products && unlisted.is_none();
+        let are_sitemaps_enough = self.exploration.do_sitemaps_work && unlisted.is_none();
         if are_sitemaps_enough {
             return;
         }
-        if let Some(url) = scripted_lists.iter().find(|(list, _)| self.has_led_to_product(*list)).map(|(_, url)| url) {
+        if let Some(url) = scripted_lists.iter().find(|(list, _)| self.has_led_to_item(*list)).map(|(_, url)| url) {
             self.doubt_coverage(
                 "only a script loads the rest of a list: add a sitemap or its further pages to `start`",
                 url,
@@ -97,7 +97,7 @@ impl Crawl<'_> {
             self.exploration.amounts = std::mem::take(&mut content.amounts);
         }
 
-        let is_beside_sitemaps = self.exploration.has_products && matches!(target.via, Via::Link | Via::Next);
+        let is_beside_sitemaps = self.exploration.do_sitemaps_work && matches!(target.via, Via::Link | Via::Next);
         self.note_overlooked(target.page_id, is_beside_sitemaps);
         if self.context.plan.next.is_none() {
             let without_anchor = content.next.iter().filter(|url| !content.links.contains(url));
@@ -111,9 +111,9 @@ impl Crawl<'_> {
         if !content.has_items() {
             return;
         }
-        coverage.products += 1;
-        let is_on_sale = content.items.iter().any(|found| Stock::from_item(&found.item) != Some(Stock::OutOfStock));
-        if is_on_sale && target.via == Via::Known {
+        coverage.item_pages += 1;
+        let is_on_sale = || content.items.iter().any(|found| Stock::from_item(&found.item) != Some(Stock::OutOfStock));
+        if target.via == Via::Known && is_on_sale() {
             coverage.unlinked.push(target.page_id);
         }
         if is_beside_sitemaps && content.items.iter().any(|found| found.canonical.is_none()) {
@@ -134,7 +134,7 @@ impl Crawl<'_> {
         self.coverage.overlooked.contains(&page_id)
     }
 
-    fn has_led_to_product(&self, list: PageId) -> bool {
+    fn has_led_to_item(&self, list: PageId) -> bool {
         let mut children = self.frontier.routes.values().filter(|route| route.parent == Some(list));
         children.any(|route| matches!(route.status, PageStatus::Read { has_items: true, .. }))
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashSet};
 
 use url::Url;
 
-use crate::{extract::looks_like_a_product, fetch::frontier::Via, hash::PageId};
+use crate::{extract::looks_like_an_item, fetch::frontier::Via, hash::PageId};
 
 /// Most links that wait.
 pub(super) const DEFERRED_LINKS_MAX: usize = 10_000;
@@ -29,7 +29,7 @@ pub(super) struct DeferredLink {
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Rank {
-    Product,
+    Item,
     List,
     /// It has a query, and is not the next page of a list.
     Filter,
@@ -41,7 +41,7 @@ impl DeferredLinks {
             return;
         }
         let rank = match link.via {
-            _ if looks_like_a_product(&link.url) => Rank::Product,
+            _ if looks_like_an_item(&link.url) => Rank::Item,
             Via::Link if link.url.query().is_some() => Rank::Filter,
             _ => Rank::List,
         };

@@ -1,13 +1,13 @@
 //! Records the outcome of each visit: counts it, queues its links and redirects, and applies the limits on items.
 
-use symphony_model::{run::product::ProblemCause, secret::Redacted};
+use symphony_model::secret::Redacted;
 use url::Url;
 
-use super::Crawl;
+use super::{Crawl, NoItem};
 use crate::{
     extract::{
         content::{FoundItem, Obstacle, PageContent, Placement},
-        looks_like_a_product,
+        looks_like_an_item,
     },
     fetch::{
         client::Redirect,
@@ -55,8 +55,8 @@ impl Crawl<'_> {
                 tracing::debug!(url = %Redacted(&target.url), status, "missing page");
                 self.frontier.record(target.page_id, PageStatus::Missing);
                 let reason = format!("missing ({status})");
-                if self.is_named_product(&target) {
-                    // The answer hides no other page, so the crawl stays complete and can find the product gone.
+                if self.is_named_item(&target) {
+                    // The answer hides no other page, so the crawl stays complete and can find the item gone.
                     self.is_partial = true;
                     self.warn_of_start(&target, &reason);
                 } else {
@@ -72,7 +72,7 @@ impl Crawl<'_> {
                 self.miss(&target, &format!("{content_type} is not HTML"));
             }
             VisitOutcome::Blocked(reason) => {
-                self.first_error.get_or_insert(ProblemCause::Blocked.into());
+                self.first_error.get_or_insert(NoItem::Refused);
                 self.give_up(&target, &reason);
                 visited = Visited::Failed;
             }
@@ -178,8 +178,8 @@ impl Crawl<'_> {
         }
 
         // A login or a contact form may have a challenge, too. So warn only about a page that continues a list, or that
-        // probably has a product.
-        let is_wanted = || self.history.item_pages.contains(&target.page_id) || looks_like_a_product(&target.url);
+        // probably has an item.
+        let is_wanted = || self.history.item_pages.contains(&target.page_id) || looks_like_an_item(&target.url);
         if content.obstacle == Some(Obstacle::Block) && (target.via == Via::Next || is_wanted()) {
             self.is_partial |= self.context.plan.next.is_none() && target.via == Via::Next;
             self.findings.warn(Obstacle::Block.explain(), &target.url);
@@ -193,7 +193,7 @@ impl Crawl<'_> {
     fn limit_items(&mut self, mut items: Vec<FoundItem>) -> Vec<FoundItem> {
         let items_max = self.limits.items_max;
         let fit = items.iter().take_while(|found| {
-            // A product that a list mentions counts on its own page.
+            // An item that a list mentions counts on its own page.
             self.items_taken += usize::from(found.placement != Placement::Mentioned);
             self.items_size += found.stored_size();
             self.items_taken <= items_max && self.items_size <= items_max.saturating_mul(ITEM_SIZE_MEAN_MAX)

@@ -18,8 +18,8 @@ pub(super) struct Revisits {
     visits: HashMap<PageId, i64>,
     latest_visit: i64,
     waiting: HashMap<PageId, Revisit>,
-    /// The waiting pages of known products and the other waiting pages, by their latest visits.
-    products: BTreeSet<(i64, PageId)>,
+    /// The waiting pages of known items and the other waiting pages, by their latest visits.
+    item_pages: BTreeSet<(i64, PageId)>,
     others: BTreeSet<(i64, PageId)>,
     /// Most pages of each kind. A run cannot visit more.
     capacity: usize,
@@ -35,15 +35,15 @@ impl Revisits {
         self.waiting.len()
     }
 
-    pub(super) fn products(&self) -> usize {
-        self.products.len()
+    pub(super) fn item_pages(&self) -> usize {
+        self.item_pages.len()
     }
 
     pub(super) fn was_visited(&self, page_id: PageId) -> bool {
         self.visits.contains_key(&page_id)
     }
 
-    /// Returns the waiting pages that have no known product, the longest unseen first.
+    /// Returns the waiting pages that have no known item, the longest unseen first.
     pub(super) fn others(&self) -> impl Iterator<Item = &Target> {
         self.others.iter().filter_map(|(_, page_id)| Some(&self.waiting.get(page_id)?.target))
     }
@@ -52,7 +52,7 @@ impl Revisits {
     /// this returns false.
     pub(super) fn push(&mut self, revisit: Revisit) -> bool {
         let page_id = revisit.target.page_id;
-        let kind = if revisit.target.via == Via::Known { &mut self.products } else { &mut self.others };
+        let kind = if revisit.target.via == Via::Known { &mut self.item_pages } else { &mut self.others };
         kind.insert((self.visits.get(&page_id).copied().unwrap_or_default(), page_id));
         self.waiting.insert(page_id, revisit);
 
@@ -74,25 +74,25 @@ impl Revisits {
 
     /// Takes the longest unseen page.
     pub(super) fn pop(&mut self) -> Option<Revisit> {
-        let (_, page_id) = *self.products.first().into_iter().chain(self.others.first()).min()?;
+        let (_, page_id) = *self.item_pages.first().into_iter().chain(self.others.first()).min()?;
         self.take(page_id)
     }
 
-    /// Takes the longest unseen page of a known product.
-    pub(super) fn pop_product(&mut self) -> Option<Revisit> {
-        self.take(self.products.first()?.1)
+    /// Takes the longest unseen page of a known item.
+    pub(super) fn pop_item_page(&mut self) -> Option<Revisit> {
+        self.take(self.item_pages.first()?.1)
     }
 
-    /// Takes the page of the known product that a random number chooses.
-    pub(super) fn pop_any_product(&mut self, random: u32) -> Option<Revisit> {
-        let place = usize::try_from(random).ok()?.checked_rem(self.products.len())?;
-        self.take(self.products.iter().nth(place)?.1)
+    /// Takes the page of the known item that a random number chooses.
+    pub(super) fn pop_any_item_page(&mut self, random: u32) -> Option<Revisit> {
+        let place = usize::try_from(random).ok()?.checked_rem(self.item_pages.len())?;
+        self.take(self.item_pages.iter().nth(place)?.1)
     }
 
     pub(super) fn take(&mut self, page_id: PageId) -> Option<Revisit> {
         let revisit = self.waiting.remove(&page_id)?;
         let key = (self.visits.get(&page_id).copied().unwrap_or_default(), page_id);
-        self.products.remove(&key);
+        self.item_pages.remove(&key);
         self.others.remove(&key);
         Some(revisit)
     }

@@ -1,6 +1,6 @@
 //! The items whose comparison waits for the end of the crawl, because other pages decide what they mean.
 //!
-//! For example, a product at a new URL is new only if its old page still shows it. Otherwise it has moved, and keeps its id.
+//! For example, an item at a new URL is new only if its old page still shows it. Otherwise it has moved, and keeps its id.
 
 use std::{collections::HashMap, io, mem};
 
@@ -36,7 +36,7 @@ pub(super) enum Reason {
     /// The item is new, and its page has a canonical link to another page. The link is believed, unless pages with other
     /// values have the same link.
     Duplicate,
-    /// The item's URL is new, but it may be a known product that has moved, or one in another language.
+    /// The item's URL is new, but it may be a known item that has moved, or one in another language.
     PossiblyKnown,
     /// Nothing links to the item's page any more. If the item has moved, the new page wins.
     Unlinked,
@@ -90,9 +90,9 @@ impl Differ {
         note_canonical_link(&mut self.duplicates, found, known.is_some());
 
         let Some((id, before)) = known else {
-            let is_product = self.plan.mode == Mode::Automatic && found.placement == Placement::Page;
+            let is_item_page = self.plan.mode == Mode::Automatic && found.placement == Placement::Page;
             // This also reads the stored items, which the decision about a `Duplicate` needs too.
-            let may_be_known = is_product && self.identities.may_be_known(found, &self.diff.ledger)?;
+            let may_be_known = is_item_page && self.identities.may_be_known(found, &self.diff.ledger)?;
             if found.canonical.is_some() {
                 return Ok(Some(Reason::Duplicate));
             }
@@ -184,7 +184,7 @@ impl Differ {
             _ => {}
         }
 
-        // An item that looks new may be a known product in another language, or at a new URL.
+        // An item that looks new may be a known item in another language, or at a new URL.
         if matches!(reason, Reason::Duplicate | Reason::PossiblyKnown) && known.is_none() {
             if self.identities.is_translated(found, pages, &self.item_pages) {
                 statistics.items_repeated += 1;

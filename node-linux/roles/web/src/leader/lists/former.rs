@@ -5,9 +5,13 @@
 use std::ops::ControlFlow;
 
 use symphony_adapters::task;
-use symphony_feed::Scope;
-use symphony_model::lists::{FeedMemory, FormerList, FormerRow, LastList, PriceList};
-use symphony_model::{change::reading::LIST_READER, feed::ListState, records::Token};
+use symphony_feed::{Scope, TableReader};
+use symphony_model::{
+    change::reading::LIST_READER,
+    feed::ListState,
+    lists::{FeedMemory, FormerList, FormerRow, LastList, PriceList},
+    records::Token,
+};
 use symphony_store::{DatabaseError, Store};
 
 use crate::stored_file;
@@ -22,6 +26,7 @@ const ATTEMPTS_MAX: i64 = 2;
 /// Gives `last` its outline and its columns of numbers, if it lacks them.
 pub(super) async fn read(
     database: &Store,
+    reader: &'static dyn TableReader,
     token: &Token,
     list: &PriceList,
     last: Option<&mut LastList>,
@@ -40,7 +45,7 @@ pub(super) async fn read(
     let settings = list.settings.clone();
     let memory = FeedMemory::Reading(last.reading.clone());
     let read = move || {
-        let (report, checked) = symphony_feed::check_next(content, &settings, Scope::Whole, &memory);
+        let (report, checked) = symphony_feed::check_next(reader, content, &settings, Scope::Whole, &memory);
         let mut rows = Vec::new();
         let read = checked?.items(0, |_, item| {
             rows.push(FormerRow::new(&item));

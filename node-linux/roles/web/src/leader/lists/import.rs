@@ -10,12 +10,10 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use symphony_adapters::task;
-use symphony_feed::{CheckedList, StoredItems};
-use symphony_model::lists::{
-    EarlierLists, FeedMemory, FormerList, LastList, ListFields, ListJudgement, ListReport, PriceList, judge,
-};
+use symphony_feed::{CheckedList, StoredItems, TableReader};
 use symphony_model::{
     feed::{ListState, link},
+    lists::{EarlierLists, FeedMemory, FormerList, LastList, ListFields, ListJudgement, ListReport, PriceList, judge},
     records::Token,
 };
 use symphony_store::{DatabaseError, ListStep, NextList, Store};
@@ -37,13 +35,14 @@ const DAMAGED: &str = "the file is damaged: save and upload it again";
 
 /// Works on a list until it is stored or set aside. After an error, the next call continues.
 pub(super) async fn import(
-    WebState { database, alerting, definitions, has_scraped_items, .. }: &WebState,
+    WebState { database, alerting, application, definitions, has_scraped_items, .. }: &WebState,
     token: &Token,
     NextList { mut list, is_outdated, newer }: NextList,
 ) -> Result<(), DatabaseError> {
     let (last, memory) = compare::last_list(database, token, &list.settings.name).await?;
+    let reader = application.table_reader();
     let preceding = database.preceding_list(&list).await?.map(Box::new);
-    let mut import = Import { database, alerting, definitions, has_scraped_items, token, last, preceding };
+    let mut import = Import { reader, database, alerting, definitions, has_scraped_items, token, last, preceding };
     let is_begun = list.state == ListState::Storing;
     if is_outdated && !is_begun {
         return import.set_aside(list, ListState::Outdated).await;
@@ -51,14 +50,14 @@ pub(super) async fn import(
 
     let mut fields = None;
     if list.settings.changes_only {
-        fields = late::set_by(database, &newer, &memory).await?;
+        fields = late::set_by(database, reader, &newer, &memory).await?;
         if fields.is_none() {
             return import.set_aside(list, ListState::Outdated).await;
         }
     }
 
     let has_leftovers = import.last.as_ref().is_some_and(LastList::may_have_leftovers);
-    let former = former::read(database, token, &list, import.last.as_mut()).await?;
+    let former = former::read(database, reader, token, &list, import.last.as_mut()).await?;
     let last = import.last.as_ref();
     let memory = last.map_or(memory, |last| FeedMemory::Reading(last.reading.clone()));
 
@@ -76,7 +75,8 @@ pub(super) async fn import(
     } else {
         list.effect = effect;
         list.stored_row = 0;
-        let judgement = judge(&list, last.filter(|_| needs_comparison), &items);
+        let judgement =
+            judge(&list, last.filter(|_| needs_comparison), &items, |pair, findings| reader.compare(pair, findings));
         let is_held = matches!(judgement, ListJudgement::Hold { .. });
         judgement.record(&mut list);
         if is_held {
@@ -94,6 +94,7 @@ fn refused(reason: &str) -> (ListReport, Option<CheckedList>) {
 }
 
 struct Import<'a> {
+    reader: &'static dyn TableReader,
     database: &'a Store,
     alerting: &'a Alerting,
     definitions: &'a Definitions,
@@ -127,12 +128,13 @@ impl Import<'_> {
         // The count rises before the reading, and is reset after it. So it counts the readings that have never ended.
         database.count_list_attempts(token, list.id, list.attempts + 1).await?;
         let settings = list.settings.clone();
+        let reader = self.reader;
         // The fingerprints of the stored items are loaded while another thread checks the list. It waits for them only when
         // it needs them to find the changed rows.
         let (sender, stored) = oneshot::channel();
         let stored = || stored.blocking_recv().unwrap_or_default();
         let checking =
-            task::blocking(move || symphony_feed::check_changes(content, &settings, &memory, now_ms, stored));
+            task::blocking(move || symphony_feed::check_changes(reader, content, &settings, &memory, now_ms, stored));
         let loading = async {
             let mut stored = StoredItems::default();
             // A list of changes may be much shorter than its feed.

@@ -3,7 +3,7 @@
 use std::{ops::ControlFlow, sync::Arc};
 
 use symphony_adapters::task;
-use symphony_feed::{CheckedList, Scope};
+use symphony_feed::{CheckedList, Scope, TableReader};
 use symphony_model::lists::{FeedMemory, KeptEncoding, ListFields, ListReading};
 use symphony_store::{DatabaseError, Store};
 
@@ -16,6 +16,7 @@ const NEWER_ROWS_MAX: u64 = 100_000;
 /// Reads the `newer` lists again, one at a time. Returns none if they are too long, or one can no longer be read.
 pub(super) async fn set_by(
     database: &Store,
+    reader: &'static dyn TableReader,
     newer: &[i64],
     memory: &FeedMemory,
 ) -> Result<Option<ListFields>, DatabaseError> {
@@ -31,7 +32,7 @@ pub(super) async fn set_by(
         let own = list.report.reading.map(|reading| ListReading { kept_encoding, ..reading });
         let memory = own.map_or_else(|| memory.clone(), FeedMemory::Reading);
         let content = stored_file::content(database, &list.sha256).await?;
-        let checking = move || symphony_feed::check_next(content, &list.settings, Scope::Whole, &memory);
+        let checking = move || symphony_feed::check_next(reader, content, &list.settings, Scope::Whole, &memory);
         let Ok((_, Some(checked))) = task::blocking(checking).await else { return Ok(None) };
         fields = task::blocking(move || with_items_of(checked, fields)).await.ok().flatten().ok_or_else(unreadable)?;
     }

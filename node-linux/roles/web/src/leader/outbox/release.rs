@@ -1,22 +1,20 @@
 //! Ends the wait of alerts that belong together, so that they share a mail.
 //!
-//! The alert about a new item waits while its site has its first run. The alert of a tracked product waits while the round of
-//! its shop goes on, and so does the question whether a lower price is a sale.
+//! The alert about a new item waits while its site has its first run. The application decides how long the alerts of a
+//! managed site wait.
 
 use symphony_model::records::Token;
-use symphony_store::{DatabaseError, Products};
+use symphony_store::DatabaseError;
 
 use crate::WebState;
 
-/// Makes the alerts due whose first run or round has ended, and puts the questions of such a round into the outbox.
+/// Makes the alerts due whose wait has ended.
 pub(super) async fn release_waiting(web: &WebState, token: &Token) -> Result<(), DatabaseError> {
-    let waiting = web.database.deferred().await?;
-    if waiting.is_empty() {
-        return Ok(());
+    let deferred = web.database.deferred().await?;
+    if !deferred.is_empty() {
+        let defined = web.definitions.current().await?;
+        let sites = deferred.keys().map(String::as_str).filter(|site| !defined.is_managed(site)).collect();
+        web.database.release_after_first_runs(token, sites).await?;
     }
-
-    let defined = web.definitions.current().await?;
-    let word = |notice, product: &_, others: &_| web.alerting.notices().product_health(notice, product, others);
-    let products = Products { sites: &defined.products, rules: &defined.rules, word: &word };
-    web.database.release(token, &waiting, &products).await
+    web.application.release(web, token, &deferred).await
 }

@@ -232,7 +232,7 @@ async fn render(console: &Console, next: &str, refusal: Option<&str>) -> Page {
         }
         (form(console, Some(next)))
         // The cookie of a public server does not come with a request from a shop's page, but with one from this link.
-        @if !console.web.config.api.private && next.starts_with("/app/add?") {
+        @if !console.web.config.api.private && adds_site(console, next) {
             p.part { "Logged in already? " a href=(next) { "Continue" } "." }
         }
     };
@@ -270,7 +270,7 @@ fn render_invitation(console: &Console, data: &Invitation, refusal: Option<&Prob
 }
 
 /// Returns the base URL at which the browser has reached this node.
-pub(crate) fn own_url(console: &Console, headers: &HeaderMap) -> Option<String> {
+pub fn own_url(console: &Console, headers: &HeaderMap) -> Option<String> {
     let header = |name| headers.get(name).and_then(|value| value.to_str().ok());
     let host = header("x-forwarded-host").or_else(|| header("host"))?;
     let scheme = if is_https(console, headers) { "https" } else { "http" };
@@ -295,4 +295,10 @@ pub(crate) fn set_cookie(
     let cookie =
         format!("{COOKIE_PREFIX}{value}; Max-Age={seconds}; Path={path}; HttpOnly; SameSite={same_site}{secure}");
     ([(header::SET_COOKIE, cookie)], Redirect::to(next)).into_response()
+}
+
+/// Returns whether the `next` page adds a site that its query names, as after a bookmarklet.
+fn adds_site(console: &Console, next: &str) -> bool {
+    let query = console.web.application.navigation().and_then(|it| next.strip_prefix(it.add.path));
+    query.is_some_and(|query| query.starts_with('?'))
 }

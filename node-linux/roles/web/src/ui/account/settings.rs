@@ -74,7 +74,7 @@ enum Part {
 }
 
 /// Returns a warning if no alert can reach the usual recipients.
-pub(crate) async fn missing_mail_server(operator: &Operator) -> Markup {
+pub async fn missing_mail_server(operator: &Operator) -> Markup {
     let database = &operator.console.web.database;
     let (stored, channels) =
         tokio::join!(database.preference::<MailServer>(MailServer::NAME), database.usual_channels());
@@ -87,7 +87,7 @@ pub(crate) async fn missing_mail_server(operator: &Operator) -> Markup {
 }
 
 /// Returns the advice for a user whom no alert can reach.
-pub(crate) fn no_recipient() -> Markup {
+pub fn no_recipient() -> Markup {
     html! {
         p.remark {
             "To get alerts, " a href="/app/settings#channels" { "add a channel" } " for your phone, or "

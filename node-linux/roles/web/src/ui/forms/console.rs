@@ -12,9 +12,11 @@ use crate::{WebState, managers::Managers, ui::frame::layout::Frames};
 
 /// The sources of the pages for operators. Cheap to clone.
 #[derive(Clone)]
-pub(crate) struct Console {
-    pub(crate) web: WebState,
-    pub(crate) frames: Frames,
+pub struct Console {
+    /// The state of the node.
+    pub web: WebState,
+    /// Reads the header of each page.
+    pub frames: Frames,
     pub(crate) cluster: Cluster,
     pub(crate) managers: Managers,
     /// The routes that forms call.

@@ -8,7 +8,7 @@ use symphony_config::Mistake;
 use crate::ui::widgets::value;
 
 /// The usual times between runs.
-pub(crate) const INTERVALS: &[(&str, &str)] = &[
+pub const INTERVALS: &[(&str, &str)] = &[
     ("15m", "Every 15 minutes"),
     ("1h", "Every hour"),
     ("6h", "Every 6 hours"),
@@ -18,12 +18,13 @@ pub(crate) const INTERVALS: &[(&str, &str)] = &[
 
 /// The fields of a form, as they were typed.
 #[derive(Clone, Default)]
-pub(crate) struct FormData(pub(crate) Vec<(String, String)>);
+pub struct FormData(pub Vec<(String, String)>);
 
 /// The input for one key.
 #[derive(Clone, Copy)]
-pub(crate) struct Input {
-    pub(crate) key: &'static str,
+pub struct Input {
+    /// The key of the setting, which is also the name of the input.
+    pub key: &'static str,
     pub(crate) label: &'static str,
     /// Parts between backticks are code.
     pub(crate) hint: &'static str,
@@ -32,10 +33,12 @@ pub(crate) struct Input {
 
 /// How a value is typed. An empty input removes its key.
 #[derive(Clone, Copy)]
-pub(crate) enum Control {
+pub enum Control {
+    /// One line of text.
     Text,
     /// Text that is neither shown nor trimmed.
     Secret,
+    /// A number.
     Number,
     /// A list with an element on each line.
     Lines,
@@ -45,6 +48,7 @@ pub(crate) enum Control {
     Words,
     /// The same with numbers.
     Numbers,
+    /// Yes or no.
     Checkbox,
     /// Values with their labels. Another present value is offered too.
     Choice(&'static [(&'static str, &'static str)]),
@@ -52,7 +56,7 @@ pub(crate) enum Control {
 
 impl FormData {
     /// Returns the fields that show some settings.
-    pub(crate) fn from_settings(settings: &Value, inputs: &[Input]) -> Self {
+    pub fn from_settings(settings: &Value, inputs: &[Input]) -> Self {
         let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
         let field = |input: &Input| {
             let separator = if matches!(input.control, Control::Lines) { "\n" } else { ", " };
@@ -73,40 +77,44 @@ impl FormData {
     }
 
     /// Returns a field without the spaces around it; empty if it is missing.
-    pub(crate) fn get(&self, key: &str) -> &str {
+    pub fn get(&self, key: &str) -> &str {
         self.verbatim(key).trim()
     }
 
-    pub(crate) fn verbatim(&self, key: &str) -> &str {
+    /// Returns a value as it was sent, with its spaces.
+    pub fn verbatim(&self, key: &str) -> &str {
         self.all(key).next().unwrap_or_default()
     }
 
-    pub(crate) fn filled(&self, key: &str) -> Option<&str> {
+    /// Returns a value, unless it is blank.
+    pub fn filled(&self, key: &str) -> Option<&str> {
         Some(self.get(key)).filter(|text| !text.is_empty())
     }
 
-    pub(crate) fn has(&self, key: &str) -> bool {
+    /// Returns whether a value is not blank.
+    pub fn has(&self, key: &str) -> bool {
         self.filled(key).is_some()
     }
 
     /// Returns all fields of one name.
-    pub(crate) fn all<'a>(&'a self, key: &str) -> impl Iterator<Item = &'a str> + use<'a> {
+    pub fn all<'a>(&'a self, key: &str) -> impl Iterator<Item = &'a str> + use<'a> {
         let key = key.to_owned();
         self.0.iter().filter(move |(own, _)| *own == key).map(|(_, text)| text.as_str())
     }
 
-    pub(crate) fn set(&mut self, key: &str, text: impl Into<String>) {
+    /// Replaces a value.
+    pub fn set(&mut self, key: &str, text: impl Into<String>) {
         self.0.retain(|(own, _)| own != key);
         self.0.push((key.to_owned(), text.into()));
     }
 
     /// Returns hidden fields that pass some values on to the next request.
-    pub(crate) fn hidden(&self, keys: &[&str]) -> Markup {
+    pub fn hidden(&self, keys: &[&str]) -> Markup {
         html! { @for key in keys.iter().filter(|key| self.has(key)) { input type="hidden" name=(key) value=(self.get(key)); } }
     }
 
     /// Returns the settings `before` with the values of the inputs that the user has changed. The API checks them.
-    pub(crate) fn apply_to(&self, before: &Value, inputs: &[Input]) -> Map<String, Value> {
+    pub fn apply_to(&self, before: &Value, inputs: &[Input]) -> Map<String, Value> {
         let number = |text: &str| text.parse::<u64>().map_or_else(|_| text.into(), Value::from);
         // The API refuses the name of a line without a colon.
         let pair = |line: &str| {
@@ -139,11 +147,13 @@ impl FormData {
 }
 
 impl Input {
-    pub(crate) const fn new(key: &'static str, label: &'static str, control: Control, hint: &'static str) -> Self {
+    /// Returns an input with a `hint` below it.
+    pub const fn new(key: &'static str, label: &'static str, control: Control, hint: &'static str) -> Self {
         Self { key, label, hint, control }
     }
 
-    pub(crate) fn render(&self, data: &FormData) -> Markup {
+    /// Returns the input with its label, its hint and its value in `data`.
+    pub fn render(&self, data: &FormData) -> Markup {
         let Self { key, label, hint, control } = *self;
         let text = data.verbatim(key);
         let described = (!hint.is_empty()).then(|| format!("{key}-hint"));
@@ -176,12 +186,12 @@ impl Input {
 }
 
 /// Returns inputs side by side, as far as they fit.
-pub(crate) fn inputs(inputs: &[Input], data: &FormData) -> Markup {
+pub fn inputs(inputs: &[Input], data: &FormData) -> Markup {
     html! { div.inputs { @for input in inputs { (input.render(data)) } } }
 }
 
 /// Returns the reason of a refusal as a sentence. The API names a key, but people know the label of its input.
-pub(crate) fn reason(problem: &Problem, inputs: &[Input]) -> String {
+pub fn reason(problem: &Problem, inputs: &[Input]) -> String {
     let mut mistake = Mistake::from_problem(problem);
     // The key `start[1]` is an element of the input `start`.
     let key = mistake.key.as_deref().and_then(|key| key.split('[').next());
@@ -195,12 +205,12 @@ pub(crate) fn reason(problem: &Problem, inputs: &[Input]) -> String {
 }
 
 /// Returns the notice of a refusal, if there is one.
-pub(crate) fn refusal(problem: Option<&Problem>, inputs: &[Input]) -> Markup {
+pub fn refusal(problem: Option<&Problem>, inputs: &[Input]) -> Markup {
     html! { @if let Some(problem) = problem { p.banner.bad role="alert" { (value::prose(&reason(problem, inputs))) } } }
 }
 
 /// Returns the notice of a success.
-pub(crate) fn success(text: &str) -> Markup {
+pub fn success(text: &str) -> Markup {
     html! { p.banner.good role="status" { (text) } }
 }
 

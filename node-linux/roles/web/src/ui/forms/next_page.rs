@@ -4,7 +4,7 @@
 pub(crate) const DEFAULT_PAGE: &str = "/app/problems";
 
 /// Returns `next` if it is one of our pages, so that a link cannot send a user elsewhere.
-pub(crate) fn own_page(next: Option<&str>) -> &str {
+pub fn own_page(next: Option<&str>) -> &str {
     let is_plain = |byte: u8| byte.is_ascii_graphic() && byte != b'\\';
     // The query may have the URL of a shared product.
     let has_own_path =

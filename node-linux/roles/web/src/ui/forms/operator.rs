@@ -63,32 +63,37 @@ static FILES: Semaphore = Semaphore::const_new(1);
 
 /// A user who is logged in. Others are led to the login.
 #[derive(Clone)]
-pub(crate) struct Operator {
-    pub(crate) console: Console,
-    pub(crate) headers: HeaderMap,
+pub struct Operator {
+    /// The sources of the pages.
+    pub console: Console,
+    /// The headers of the user's request.
+    pub headers: HeaderMap,
     /// The hidden field that each form needs.
-    pub(crate) csrf: Markup,
+    pub csrf: Markup,
     /// Has the client's IP address, by which wrong passwords are counted.
     extensions: Extensions,
 }
 
 /// A form from one of our pages.
-pub(crate) struct Submitted(pub(crate) Operator, pub(crate) FormData);
+pub struct Submitted(pub Operator, pub FormData);
 
 /// A form with the field `file`. The field `csrf` must come before it.
-pub(crate) struct SubmittedFile {
-    pub(crate) operator: Operator,
-    pub(crate) data: FormData,
+pub struct SubmittedFile {
+    /// Who has sent the form.
+    pub operator: Operator,
+    /// The values beside the file.
+    pub data: FormData,
     /// None if no file was chosen.
-    pub(crate) file: Result<Option<ChosenFile>, Problem>,
+    pub file: Result<Option<ChosenFile>, Problem>,
     /// Keep it until the content is dropped.
-    pub(crate) permit: Option<SemaphorePermit<'static>>,
+    pub permit: Option<SemaphorePermit<'static>>,
 }
 
 /// The file of a form.
-pub(crate) struct ChosenFile {
+pub struct ChosenFile {
     pub(crate) name: String,
-    pub(crate) content: Bytes,
+    /// The bytes of the file.
+    pub content: Bytes,
 }
 
 impl FromRequestParts<Console> for Operator {
@@ -163,24 +168,24 @@ impl FromRequest<Console> for SubmittedFile {
 
 impl Operator {
     /// Returns a page. With a `refusal`, it has the status of that.
-    pub(crate) async fn page(&self, section: Section, title: &str, main: Markup, refusal: Option<&Problem>) -> Page {
+    pub async fn page(&self, section: Section, title: &str, main: Markup, refusal: Option<&Problem>) -> Page {
         let page = Page::ok(layout::page(&self.console.frames.read(section).await, title, &main));
         Page { status: refusal.map_or(StatusCode::OK, status), is_personal: true, ..page }
     }
 
     /// Returns a page that has nothing but the reason why a request has failed.
-    pub(crate) async fn failure(&self, problem: &Problem) -> Page {
+    pub async fn failure(&self, problem: &Problem) -> Page {
         let frame = self.console.frames.read(Section::Other).await;
         Page::error(&frame, status(problem), "That did not work", &form::reason(problem, &[]))
     }
 
     /// Sends a request without a body.
-    pub(crate) async fn request<T: DeserializeOwned>(&self, method: Method, path: &str) -> Result<T, Problem> {
+    pub async fn request<T: DeserializeOwned>(&self, method: Method, path: &str) -> Result<T, Problem> {
         self.call(http::Request::builder().method(method).uri(path), Body::empty()).await
     }
 
     /// Sends a request with JSON.
-    pub(crate) async fn send<T: DeserializeOwned>(
+    pub async fn send<T: DeserializeOwned>(
         &self,
         method: Method,
         path: &str,
@@ -202,11 +207,12 @@ impl Operator {
     }
 
     /// Posts a file.
-    pub(crate) async fn upload<T: DeserializeOwned>(&self, path: &str, content: Bytes) -> Result<T, Problem> {
+    pub async fn upload<T: DeserializeOwned>(&self, path: &str, content: Bytes) -> Result<T, Problem> {
         self.call(http::Request::post(path), content.into()).await
     }
 
-    pub(crate) async fn definition(&self, kind: Kind, name: &str) -> Result<DefinitionView, Problem> {
+    /// Asks the API for a site, a feed or a rule.
+    pub async fn definition(&self, kind: Kind, name: &str) -> Result<DefinitionView, Problem> {
         self.request(Method::GET, &definition_path(kind, name)).await
     }
 
@@ -216,7 +222,7 @@ impl Operator {
     }
 
     /// Replaces the definition that has this `version`, or else adds one.
-    pub(crate) async fn save(
+    pub async fn save(
         &self,
         kind: Kind,
         name: &str,
@@ -299,7 +305,8 @@ pub(crate) fn definition_path(kind: Kind, name: &str) -> String {
     format!("{}/{}", kind.path(), encoded(name))
 }
 
-pub(crate) fn status(problem: &Problem) -> StatusCode {
+/// Returns the HTTP status of a problem.
+pub fn status(problem: &Problem) -> StatusCode {
     StatusCode::from_u16(problem.status).unwrap_or(StatusCode::BAD_GATEWAY)
 }
 

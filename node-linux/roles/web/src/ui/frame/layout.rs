@@ -7,6 +7,7 @@ use tokio::time::timeout;
 use super::assets::STYLE_URL;
 use crate::{
     WebState,
+    application::Navigation,
     leadership::Leadership,
     problems::{self, ProblemSummary},
 };
@@ -16,12 +17,14 @@ const PROBLEMS_MAX: u64 = 999;
 
 /// Entry of the main menu that a page belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Section {
-    /// Without tracked products, its pages belong to `Items`.
-    Watchlist,
+#[expect(missing_docs, reason = "most variants are the labels of their entries")]
+pub enum Section {
+    /// The start page of the application. Without managed sites, its pages belong to `Items`.
+    Start,
     Items,
     Changes,
-    Compare,
+    /// The application's further entry.
+    Application,
     Sites,
     Lists,
     Rules,
@@ -47,11 +50,12 @@ impl MenuEntry {
     }
 }
 
-/// The entries between the start page and "More".
-const MAIN_ENTRIES: [MenuEntry; 7] = [
+/// The entries between the start page and "More". The application's entry stands between the two lists.
+const DATA_ENTRIES: [MenuEntry; 2] = [
     MenuEntry::new(Section::Items, "/app/items", "Items"),
     MenuEntry::new(Section::Changes, "/app/changes", "Changes"),
-    MenuEntry::new(Section::Compare, "/app/compare", "Compare"),
+];
+const SYSTEM_ENTRIES: [MenuEntry; 4] = [
     MenuEntry::new(Section::Cluster, "/app/cluster", "Cluster"),
     MenuEntry::new(Section::Pipeline, "/app/pipeline", "Pipeline"),
     MenuEntry::new(Section::Problems, "/app/problems", "Problems"),
@@ -69,36 +73,39 @@ const MORE_ENTRIES: [MenuEntry; 6] = [
 
 /// Content of the header.
 #[derive(Clone, Debug)]
-pub(crate) struct Frame {
+pub struct Frame {
     /// None for somebody who may not see the pages.
     section: Option<Section>,
     /// None if there is no cluster to tell of.
     leadership: Option<Leadership>,
     problems: ProblemSummary,
-    /// Whether the start page is the watchlist.
-    has_products: bool,
-    /// Whether there are tracked products or items with prices. Without them, the pages leave out what needs prices.
+    navigation: Option<&'static Navigation>,
+    /// Whether the start page is that of the application.
+    has_managed: bool,
+    /// Whether there are managed sites or items with money. Without them, the pages leave out what needs money.
     pub(crate) has_prices: bool,
 }
 
 /// Reads the header of each page. Cheap to clone.
 #[derive(Clone)]
-pub(crate) struct Frames {
-    pub(crate) web: WebState,
+pub struct Frames {
+    /// The state of the node.
+    pub web: WebState,
 }
 
 impl Frames {
     /// Returns the header with the number of problems.
-    pub(crate) async fn read(&self, section: Section) -> Frame {
+    pub async fn read(&self, section: Section) -> Frame {
         let defined = timeout(problems::PAGE_WAIT_MAX, self.web.definitions.current());
         let prices = timeout(problems::PAGE_WAIT_MAX, self.web.database.has_prices());
         let (problems, defined, prices) = tokio::join!(problems::summary(&self.web), defined, prices);
-        let has_products = matches!(defined, Ok(Ok(defined)) if defined.has_products());
+        let has_managed = matches!(defined, Ok(Ok(defined)) if !defined.managed.is_empty());
         Frame {
             problems,
-            has_products,
-            has_prices: has_products || section == Section::Compare || matches!(prices, Ok(Ok(true))),
-            section: Some(if section == Section::Watchlist && !has_products { Section::Items } else { section }),
+            navigation: self.web.application.navigation(),
+            has_managed,
+            has_prices: has_managed || section == Section::Application || matches!(prices, Ok(Ok(true))),
+            section: Some(if section == Section::Start && !has_managed { Section::Items } else { section }),
             leadership: (!self.web.is_standalone).then_some(self.web.leadership.current()),
         }
     }
@@ -111,25 +118,32 @@ impl Frame {
             section: None,
             leadership: None,
             problems: ProblemSummary::default(),
-            has_products: false,
+            navigation: None,
+            has_managed: false,
             has_prices: false,
         }
     }
 
     /// Returns the first entry of the menu.
     fn start(&self) -> MenuEntry {
-        match self.has_products {
-            true => MenuEntry::new(Section::Watchlist, "/app/", "Watchlist"),
-            false => MenuEntry::new(Section::Items, "/app/", "Items"),
+        match self.navigation.filter(|_| self.has_managed) {
+            Some(navigation) => MenuEntry::new(Section::Start, "/app/", navigation.start),
+            None => MenuEntry::new(Section::Items, "/app/", "Items"),
         }
+    }
+
+    /// Returns the entries between the start page and "More".
+    fn main_entries(&self) -> impl Iterator<Item = MenuEntry> {
+        let own = self.navigation.map(|it| MenuEntry::new(Section::Application, it.page.path, it.page.label));
+        DATA_ENTRIES.into_iter().chain(own).chain(SYSTEM_ENTRIES)
     }
 
     /// Returns whether one of the main entries is shown. `serve` has no cluster.
     fn shows(&self, entry: &MenuEntry) -> bool {
         match entry.section {
-            // Without products, Items is the start page.
-            Section::Items => self.has_products,
-            Section::Compare => self.has_prices,
+            // Without managed sites, Items is the start page.
+            Section::Items => self.has_managed,
+            Section::Application => self.has_prices,
             Section::Cluster | Section::Pipeline => self.leadership.is_some(),
             _ => true,
         }
@@ -138,8 +152,8 @@ impl Frame {
     /// Returns whether a main entry makes way on a phone. Five entries fit there, and a cluster has up to eight.
     fn is_under_more_on_phone(&self, entry: &MenuEntry) -> bool {
         match entry.section {
-            Section::Items => self.has_products,
-            Section::Compare => self.has_prices && self.leadership.is_some(),
+            Section::Items => self.has_managed,
+            Section::Application => self.has_prices && self.leadership.is_some(),
             Section::Settings => self.leadership.is_some(),
             _ => false,
         }
@@ -152,7 +166,7 @@ impl Frame {
 }
 
 /// Returns the whole HTML document.
-pub(crate) fn page(frame: &Frame, title: &str, main: &Markup) -> Markup {
+pub fn page(frame: &Frame, title: &str, main: &Markup) -> Markup {
     page_with_head(frame, title, &html! {}, main)
 }
 
@@ -188,19 +202,20 @@ pub(crate) fn page_with_head(frame: &Frame, title: &str, head: &Markup, main: &M
 }
 
 fn menu(frame: &Frame) -> Markup {
+    let main: Vec<_> = frame.main_entries().collect();
     let more: Vec<_> = MORE_ENTRIES.iter().filter(|entry| frame.offers(entry)).collect();
     let is_under_more = more.iter().any(|entry| frame.section == Some(entry.section));
     html! {
         nav aria-label="Main" {
             (link(frame, &frame.start()))
-            @for entry in MAIN_ENTRIES.iter().filter(|entry| frame.shows(entry)) {
+            @for entry in main.iter().filter(|entry| frame.shows(entry)) {
                 @if frame.is_under_more_on_phone(entry) { span.not-on-phone { (link(frame, entry)) } }
                 @else { (link(frame, entry)) }
             }
             details {
                 summary.current[is_under_more] { "More" }
                 div {
-                    @for entry in MAIN_ENTRIES.iter().filter(|entry| frame.is_under_more_on_phone(entry)) {
+                    @for entry in main.iter().filter(|entry| frame.is_under_more_on_phone(entry)) {
                         span.only-on-phone { (link(frame, entry)) }
                     }
                     @for entry in more { (link(frame, entry)) }
@@ -265,11 +280,14 @@ pub(crate) fn cluster(leadership: &Leadership) -> Markup {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::application::Link;
 
     #[test]
-    fn the_main_menu_has_the_items_once_with_and_without_products() {
-        for has_products in [false, true] {
-            let html = menu(&Frame { has_products, ..Frame::without_menu() }).into_string();
+    fn the_main_menu_has_the_items_once_with_and_without_managed_sites() {
+        const LINK: Link = Link { path: "/app/other", label: "Other" };
+        let navigation = Some(&Navigation { start: "Start", page: LINK, add: LINK });
+        for has_managed in [false, true] {
+            let html = menu(&Frame { navigation, has_managed, ..Frame::without_menu() }).into_string();
             let (main, _more) = html.split_once("<details>").unwrap();
             assert_eq!(main.matches(">Items<").count(), 1, "{html}");
         }

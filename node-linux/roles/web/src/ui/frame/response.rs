@@ -14,21 +14,24 @@ use super::layout::{self, Frame};
 const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; style-src 'self'; manifest-src 'self'; base-uri 'none'; frame-ancestors 'none'; img-src 'self'";
 
 /// An HTML response.
-pub(crate) struct Page {
-    pub(crate) status: StatusCode,
-    pub(crate) markup: Markup,
+pub struct Page {
+    /// The status of the response.
+    pub status: StatusCode,
+    /// The whole document.
+    pub markup: Markup,
     /// Only a live page may run a script. These are the other origins that it may call, separated by spaces.
-    pub(crate) live_origins: Option<String>,
+    pub live_origins: Option<String>,
     /// Whether it has pictures from shops. They are a part of the page, so the browser asks nobody for them.
-    pub(crate) shows_pictures: bool,
+    pub shows_pictures: bool,
     /// Whether it may show secrets or addresses, so that nothing must store it.
-    pub(crate) is_personal: bool,
+    pub is_personal: bool,
     /// Whether the browser loads it again in a moment.
-    pub(crate) reloads: bool,
+    pub reloads: bool,
 }
 
 impl Page {
-    pub(crate) fn ok(markup: Markup) -> Self {
+    /// Returns a page with the status 200.
+    pub fn ok(markup: Markup) -> Self {
         Self {
             status: StatusCode::OK,
             markup,
@@ -47,7 +50,7 @@ impl Page {
     }
 
     /// Builds an error page with a link to the start page. After a server error, the link leads to the Problems page.
-    pub(crate) fn error(frame: &Frame, status: StatusCode, title: &str, advice: &str) -> Self {
+    pub fn error(frame: &Frame, status: StatusCode, title: &str, advice: &str) -> Self {
         let body = html! {
             div.notice {
                 h1 { (title) }
@@ -62,7 +65,8 @@ impl Page {
         Self { status, ..Self::ok(layout::page(frame, title, &body)) }
     }
 
-    pub(crate) fn database_error(frame: &Frame, error: &DatabaseError) -> Self {
+    /// Returns the page that explains an error of the database.
+    pub fn database_error(frame: &Frame, error: &DatabaseError) -> Self {
         match error {
             DatabaseError::Invalid(detail) => Self::error(
                 frame,

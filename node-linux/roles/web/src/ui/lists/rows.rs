@@ -113,9 +113,10 @@ async fn preview_rows(web: &WebState, file: &StoredFile, list: Option<&PriceList
     };
     let settings = list.map_or_else(FeedSettings::default, |list| list.settings.clone());
     let content = stored_file::content(&web.database, &file.sha256).await?;
+    let reader = web.application.table_reader();
     // The reading goes on if the client hangs up, so it keeps the permit.
     let read = task::blocking(move || {
-        let report = symphony_feed::check(content, &settings, Scope::Glance).0;
+        let report = symphony_feed::check(reader, content, &settings, Scope::Glance).0;
         drop(permit);
         report
     });

@@ -14,18 +14,17 @@ use symphony_model::{
     records::Page as Rows,
     text::shorten,
 };
-use symphony_store::{DatabaseError, Store};
+use symphony_store::DatabaseError;
 
 use super::items;
 use crate::{
     WebState,
-    prices::{ui::offer, watchlist::labels::Labels},
     ui::{
         frame::{
             layout::{self, Frames, Section},
             response::Page,
         },
-        widgets::{fields, list, overview::Overviews, time, value},
+        widgets::{fields, list, money, overview::Overviews, time, value},
     },
 };
 
@@ -61,7 +60,7 @@ pub(crate) async fn page(
     Query(query): Query<ChangesQuery>,
 ) -> Page {
     let frame = frames.read(Section::Changes).await;
-    match content(&web.database, &overviews, query).await {
+    match content(&web, &overviews, query).await {
         Ok(content) => Page::ok(layout::page(&frame, "Changes", &content)),
         Err(error) => Page::database_error(&frame, &error),
     }
@@ -98,7 +97,7 @@ pub(crate) fn table(changes: &[Change], shows_item: bool, shows_site: bool, now_
                         @if shows_price {
                             td.number {
                                 @match (values.prices(), &values.price) {
-                                    (Some((old, new)), _) => (offer::from_to(old, new)),
+                                    (Some((old, new)), _) => (money::from_to(old, new)),
                                     (None, Some(price)) => span.same { (price) },
                                     (None, None) => {}
                                 }
@@ -115,7 +114,8 @@ pub(crate) fn table(changes: &[Change], shows_item: bool, shows_site: bool, now_
     }
 }
 
-async fn content(database: &Store, overviews: &Overviews, query: ChangesQuery) -> Result<Markup, DatabaseError> {
+async fn content(web: &WebState, overviews: &Overviews, query: ChangesQuery) -> Result<Markup, DatabaseError> {
+    let database = &web.database;
     let [site, kind, item, cursor] = [query.site, query.kind, query.item, query.cursor].map(list::filled);
     let unknown = |kind| DatabaseError::Invalid(format!("{kind:?} is no kind of change"));
     let kind = kind.map(|kind| ChangeKind::from_name(&kind).ok_or_else(|| unknown(kind))).transpose()?;
@@ -128,7 +128,7 @@ async fn content(database: &Store, overviews: &Overviews, query: ChangesQuery) -
             falls.push((period, database.largest_falls(query.site.as_deref(), now_ms, hours, FALLS_MAX).await?));
         }
     }
-    let labels = Labels::read(database).await?;
+    let labels = web.application.labels(database, None).await?;
     labels.apply_to_changes(&mut page.rows);
     falls.iter_mut().flat_map(|(_, rows)| rows).for_each(|row| labels.apply_to_item(&mut row.stored.item));
 
@@ -200,7 +200,7 @@ fn largest_falls(period: &str, rows: &[ListedItem], shows_site: bool) -> Markup 
                             @if shows_site { " " span.muted { (item.site) } }
                         }
                         @if let (Some(old), Some((_, new))) = (&row.old_price, item.price()) {
-                            span.figure { (offer::from_to(old, &new)) }
+                            span.figure { (money::from_to(old, &new)) }
                         }
                     }
                 }

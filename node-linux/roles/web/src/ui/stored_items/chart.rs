@@ -7,10 +7,12 @@ mod view;
 use std::ops::Range;
 
 use maud::{Markup, html};
-use symphony_model::item::Money;
-use symphony_prices_model::watchlist::{PriceStep, StepKind};
+use symphony_model::{
+    item::Money,
+    price::{PriceStep, StepKind},
+};
 
-pub(crate) use self::view::ChartView;
+pub use self::view::ChartView;
 use self::{
     price_axis::PriceAxis,
     time_axis::{TICKS_MAX, Tick},
@@ -50,32 +52,42 @@ struct Segment {
 
 /// What a chart shows.
 #[derive(Clone, Copy)]
-pub(crate) enum Subject<'a> {
+pub enum Subject<'a> {
+    /// The item's amount of money.
     Price,
     /// The number with this label.
     Number(&'a str),
 }
 
 /// The prices of one source, in its latest currency. Another number is drawn as a price without a currency.
-pub(crate) struct Chart<'a> {
-    pub(crate) subject: Subject<'a>,
-    pub(crate) source: &'a str,
-    pub(crate) steps: &'a [PriceStep],
-    pub(crate) others: &'a OtherLines,
-    pub(crate) target: Option<&'a Money>,
-    pub(crate) usual: Option<&'a Money>,
+pub struct Chart<'a> {
+    /// What is drawn.
+    pub subject: Subject<'a>,
+    /// The name of the main line in the legend.
+    pub source: &'a str,
+    /// The main line, the oldest step first.
+    pub steps: &'a [PriceStep],
+    /// Further lines.
+    pub others: &'a OtherLines,
+    /// A level that is marked as the target.
+    pub target: Option<&'a Money>,
+    /// A level that is marked as the usual one.
+    pub usual: Option<&'a Money>,
     /// The path of the page with the chart, and its query.
-    pub(crate) page: &'a str,
-    pub(crate) view: &'a ChartView,
+    pub page: &'a str,
+    /// What the user has chosen to see.
+    pub view: &'a ChartView,
     /// The last time at which the price is known, unless that is now.
-    pub(crate) end_ms: Option<i64>,
+    pub end_ms: Option<i64>,
 }
 
 /// Further sources with their prices, and the link that shows or hides them.
 #[derive(Default)]
-pub(crate) struct OtherLines {
-    pub(crate) lines: Vec<(String, Vec<PriceStep>)>,
-    pub(crate) switch: Markup,
+pub struct OtherLines {
+    /// The name and the steps of each line.
+    pub lines: Vec<(String, Vec<PriceStep>)>,
+    /// The link that shows or hides them.
+    pub switch: Markup,
 }
 
 /// The times and the prices that a chart covers.
@@ -158,7 +170,7 @@ impl Axes {
 
 impl Chart<'_> {
     /// Returns the section with the chart; nothing if there has never been a price.
-    pub(crate) fn render(&self, now_ms: i64) -> Markup {
+    pub fn render(&self, now_ms: i64) -> Markup {
         let Self { subject, source, steps, others, .. } = *self;
         let Some(latest) = price_history::latest(steps) else { return html! {} };
         let end_ms = self.end_ms.unwrap_or(now_ms).max(steps.last().map_or(i64::MIN, |step| step.at_ms));
@@ -243,7 +255,7 @@ impl Chart<'_> {
 }
 
 /// Returns a chart of the size of a word, which ends at `end_ms`.
-pub(crate) fn sparkline(steps: &[PriceStep], end_ms: i64) -> Markup {
+pub fn sparkline(steps: &[PriceStep], end_ms: i64) -> Markup {
     let levels = levels(steps);
     html! {
         @if let Some(axes) = Axes::new(Subject::Price, &Vec::from_iter(&levels), &[], i64::MIN..end_ms) {

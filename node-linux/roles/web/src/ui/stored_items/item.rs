@@ -3,6 +3,8 @@
 use std::time::Duration;
 
 use axum::{
+    Extension,
+    extract::{Path, Query, State},
     http::{HeaderMap, HeaderValue, StatusCode, header},
     response::{IntoResponse as _, Response},
 };
@@ -11,12 +13,13 @@ use serde_json::Value;
 use symphony_model::{
     change::ChangeQuery,
     item::{
-        Item,
+        Item, Money,
         kind::{ItemKind, PRICE},
     },
     listing::{ItemSelection, ListedItem},
+    price::PriceStep,
 };
-use symphony_store::{DatabaseError, ProductSet};
+use symphony_store::DatabaseError;
 use tokio::{sync::Semaphore, time::timeout};
 
 use super::{
@@ -28,20 +31,13 @@ use super::{
 };
 use crate::{
     WebState,
-    prices::{
-        ui::{
-            offer, same_product,
-            watch::{Refusal, WatchSection},
-        },
-        watchlist::labels::Labels,
-    },
     ui::{
         frame::{
             layout::{self, Frames, Section},
             response::Page,
         },
         tracking::erase,
-        widgets::{fields, list, time, value},
+        widgets::{fields, list, money, time, value},
     },
 };
 
@@ -54,9 +50,6 @@ const SHARED_SIZE_MAX: usize = 60;
 static TRACES: Semaphore = Semaphore::const_new(1);
 /// Longest wait for other traces. After that, the page has no steps.
 const TRACE_WAIT_MAX: Duration = Duration::from_secs(2);
-
-/// Most offers of other sources in the chart.
-const OTHERS_DRAWN: usize = 5;
 
 /// The last time at which an item is known to have had its values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,21 +72,59 @@ impl ChartEnd {
     }
 }
 
-/// Returns the page, with the reason if its form was refused.
-pub(crate) async fn respond(
-    web: &WebState,
+/// An item whose page is asked for.
+pub struct ItemPage {
+    /// The item.
+    pub row: ListedItem,
+    /// Whether the item has or had an amount of money or a stock.
+    pub is_offer: bool,
+    /// The history of that amount.
+    steps: Vec<PriceStep>,
+}
+
+/// What an application adds to the page of an item.
+#[derive(Default)]
+pub struct Additions {
+    /// The sections between the charts and the fields.
+    pub sections: Markup,
+    /// Further lines in the chart of the item's amount.
+    pub other_lines: OtherLines,
+    /// When a run has last found the item, if the application knows that.
+    pub last_good_at_ms: Option<i64>,
+}
+
+/// The title and the content of a page.
+pub struct Content {
+    title: String,
+    main: Markup,
+}
+
+/// `GET /app/items/{id}`, without an application.
+pub(crate) async fn page(
+    State(web): State<WebState>,
+    Extension(frames): Extension<Frames>,
+    Path(id): Path<String>,
+    Query(view): Query<ChartView>,
+    headers: HeaderMap,
+) -> Response {
+    let content = async {
+        let Some(page) = ItemPage::read(&web, &id).await? else { return Ok(None) };
+        let sections = html! { section #alerts { h2 { "Alerts" } (new_rule(&page.row.stored.item)) } };
+        render(&web, page, &view, Additions { sections, ..Additions::default() }).await.map(Some)
+    };
+    respond(&frames, &headers, StatusCode::OK, Box::pin(content).await).await
+}
+
+/// Returns a page with this `status`. `content` is none if there is no such item.
+pub async fn respond(
     frames: &Frames,
-    id: &str,
-    view: ChartView,
     headers: &HeaderMap,
-    refusal: Option<&Refusal>,
+    status: StatusCode,
+    content: Result<Option<Content>, DatabaseError>,
 ) -> Response {
     let frame = frames.read(Section::Items).await;
-    let page = match Box::pin(content(web, id, &view, headers, refusal)).await {
-        Ok(Some((title, content))) => {
-            let status = refusal.map_or(StatusCode::OK, |refusal| refusal.status);
-            Page { status, ..Page::ok(layout::page(&frame, &title, &content)) }
-        }
+    let page = match content {
+        Ok(Some(Content { title, main })) => Page { status, ..Page::ok(layout::page(&frame, &title, &main)) },
         Ok(None) => Page::error(&frame, StatusCode::NOT_FOUND, "Item not found", "It may be stored under another id."),
         Err(error) => Page::database_error(&frame, &error),
     };
@@ -105,29 +136,45 @@ pub(crate) async fn respond(
     response
 }
 
-/// Returns the title and the content of the page; none if there is no such item.
-async fn content(
+impl ItemPage {
+    /// Reads an item with the history of its amount; none if there is no such item.
+    pub async fn read(web: &WebState, id: &str) -> Result<Option<Self>, DatabaseError> {
+        let Some(row) = web.database.item(id).await? else { return Ok(None) };
+        let is_offer = is_or_was_offer(web, &row.stored.item).await?;
+        let steps = if is_offer { price_history::history(&web.database, &row).await? } else { Vec::new() };
+        Ok(Some(Self { row, is_offer, steps }))
+    }
+
+    /// Returns the latest amount. The item may show none at present.
+    pub fn latest_amount(&self) -> Option<&Money> {
+        price_history::latest(&self.steps)
+    }
+}
+
+/// Returns the button that begins a rule for the site of an item.
+pub fn new_rule(item: &Item) -> Markup {
+    html! {
+        p { "A rule can tell you when a field changes, or when a number crosses a limit." }
+        p.action { a.button href=(list::url("/app/rule", [("site", item.site.as_str())])) { "New rule" } }
+    }
+}
+
+/// Returns the content of an item's page.
+pub async fn render(
     web: &WebState,
-    id: &str,
+    ItemPage { row, is_offer, steps }: ItemPage,
     view: &ChartView,
-    headers: &HeaderMap,
-    refusal: Option<&Refusal>,
-) -> Result<Option<(String, Markup)>, DatabaseError> {
-    let Some(row) = web.database.item(id).await? else { return Ok(None) };
+    Additions { sections, other_lines: others, last_good_at_ms }: Additions,
+) -> Result<Content, DatabaseError> {
     let item = &row.stored.item;
-    let is_offer = is_or_was_offer(web, item).await?;
-    let steps = if is_offer { price_history::history(&web.database, &row).await? } else { Vec::new() };
+    let id = item.id.as_str();
     let numbers = Numbers::read(&web.database, &row, is_offer, view.field.as_deref()).await?;
-    let price = price_history::latest(&steps);
-    let alerts = WatchSection { web, headers, item: &row, is_offer, price, refusal }.render().await?;
-    let end = chart_end(web, &row).await?;
+    let end = chart_end(web, &row, last_good_at_ms).await?;
     let end_ms = end.map(|end| end.at_ms);
     let now_ms = time::now_ms();
+    let labels = web.application.labels(&web.database, Some(&[&item.site])).await?;
+    let source = labels.name(&item.site).unwrap_or(&item.site);
 
-    let (offers, _) = same_product::read(&web.database, item).await?;
-    let labels = Labels::read_some(&web.database, &[&item.site]).await?;
-    let source = labels.shop(&item.site).unwrap_or(&item.site);
-    let others = other_lines(web, item, &offers, view).await?;
     let page = &items::item_url(id);
     let chart = Chart {
         subject: Subject::Price,
@@ -145,7 +192,7 @@ async fn content(
     let origin = origin(web, &row).await?;
 
     let title = items::title(item);
-    let content = html! {
+    let main = html! {
         nav.path aria-label="Breadcrumb" { a href="/app/items" { "Items" } " / " (site_link(&item.site, source)) }
         article.item {
             div.heading {
@@ -154,7 +201,7 @@ async fn content(
                     p.price { @if name != PRICE { small { (fields::label(name)) } " " } (items::marked_price(item)) }
                 }
             }
-            div.offer { p { (value::source(&item.url)) } p { (offer::change(&row)) " " (offer::availability(&row)) } }
+            div.offer { p { (value::source(&item.url)) } p { (money::change(&row)) " " (money::availability(&row)) } }
             @if let Some(at_ms) = row.gone_at_ms {
                 p.banner.bad { "This item is gone since " (time::full(at_ms)) ". These are its last values." }
             }
@@ -162,18 +209,21 @@ async fn content(
             (fields::doubts(item))
             (chart.render(now_ms))
             (numbers.render(id, view, end_ms, now_ms))
-            @if is_offer || offers.len() > 1 { (same_product::section(&offers, item, now_ms)) }
-            (alerts)
+            (sections)
             (field_list(item))
             (changes)
             (origin)
         }
     };
-    Ok(Some((title.to_owned(), content)))
+    Ok(Content { title: title.to_owned(), main })
 }
 
 /// Returns where the charts of an item end; none if they reach up to now.
-async fn chart_end(web: &WebState, row: &ListedItem) -> Result<Option<ChartEnd>, DatabaseError> {
+async fn chart_end(
+    web: &WebState,
+    row: &ListedItem,
+    last_good_at_ms: Option<i64>,
+) -> Result<Option<ChartEnd>, DatabaseError> {
     // The lines of a gone item end by themselves.
     if row.gone_at_ms.is_some() {
         return Ok(None);
@@ -188,9 +238,6 @@ async fn chart_end(web: &WebState, row: &ListedItem) -> Result<Option<ChartEnd>,
     let last_run = web.database.site_runs(&item.site).await?.and_then(|runs| runs.result);
     let Some(last_run) = last_run else { return Ok(Some(ChartEnd::seen(item.scraped_at_ms))) };
     if !last_run.confirms(&item.id) {
-        // Only a tracked product remembers its last good check.
-        let product = web.database.product_rows(ProductSet::Named(&item.site)).await?.pop();
-        let last_good_at_ms = product.and_then(|product| product.last_good_before_failure_ms());
         return Ok(Some(ChartEnd::after_failure(item.scraped_at_ms, last_good_at_ms)));
     }
 
@@ -214,34 +261,8 @@ async fn is_or_was_offer(web: &WebState, item: &Item) -> Result<bool, DatabaseEr
     }
 }
 
-/// Returns the prices of the product's other sources if the user wants them, and the link that shows or hides them.
-pub(crate) async fn other_lines(
-    web: &WebState,
-    item: &Item,
-    offers: &[ListedItem],
-    view: &ChartView,
-) -> Result<OtherLines, DatabaseError> {
-    let currency = |item: &Item| item.price().map(|(_, price)| price.currency);
-    let is_rival = |other: &Item| other.id != item.id && currency(other).is_some() && currency(other) == currency(item);
-    let rivals: Vec<_> = offers.iter().filter(|other| is_rival(&other.stored.item)).take(OTHERS_DRAWN).collect();
-    let url = ChartView { others: !view.others, ..view.clone() }.url(&items::item_url(&item.id)) + "#prices";
-    if !view.others {
-        let switch = html! { @if !rivals.is_empty() { a href=(url) { "Show the other sources too" } } };
-        return Ok(OtherLines { lines: Vec::new(), switch });
-    }
-
-    let sites: Vec<_> = rivals.iter().map(|rival| rival.stored.item.site.as_str()).collect();
-    let labels = Labels::read_some(&web.database, &sites).await?;
-    let mut lines = Vec::new();
-    for rival in rivals {
-        let site = &rival.stored.item.site;
-        lines.push((labels.shop(site).unwrap_or(site).to_owned(), price_history::history(&web.database, rival).await?));
-    }
-    Ok(OtherLines { lines, switch: html! { a href=(url) { "Show only this source" } } })
-}
-
 /// Returns the section with the fields of an item.
-pub(crate) fn field_list(item: &Item) -> Markup {
+pub fn field_list(item: &Item) -> Markup {
     let mut shown = fields::in_order(item);
     // The heading shows the title, but not its source.
     shown.retain(|(name, field)| field.as_str() != Some(&item.title) || item.source(name).is_some());
@@ -264,7 +285,7 @@ pub(crate) fn field_list(item: &Item) -> Markup {
 }
 
 /// Returns the section with the latest changes of an item.
-pub(crate) async fn latest_changes(web: &WebState, item: &Item) -> Result<Markup, DatabaseError> {
+pub async fn latest_changes(web: &WebState, item: &Item) -> Result<Markup, DatabaseError> {
     let id = item.id.as_str();
     let query = ChangeQuery { item: Some(id.to_owned()), limit: CHANGES_SHOWN, ..ChangeQuery::default() };
     let mut latest = web.database.history(&query).await?;
@@ -291,7 +312,7 @@ pub(crate) async fn latest_changes(web: &WebState, item: &Item) -> Result<Markup
 }
 
 /// Returns the section with the id of an item, and its way through the pipeline.
-pub(crate) async fn origin(web: &WebState, row: &ListedItem) -> Result<Markup, DatabaseError> {
+pub async fn origin(web: &WebState, row: &ListedItem) -> Result<Markup, DatabaseError> {
     let row = &row.stored;
     let item = &row.item;
     let trace = match timeout(TRACE_WAIT_MAX, TRACES.acquire()).await {

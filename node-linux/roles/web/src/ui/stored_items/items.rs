@@ -12,7 +12,6 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::Value;
 use symphony_model::{
-    health::Staleness,
     item::{
         Item,
         kind::{CROSSED_OUT_PRICE, ItemKind},
@@ -27,15 +26,15 @@ use symphony_routes::access::session::Session;
 use super::record_table;
 use crate::{
     WebState,
+    application::{Labels, Navigation},
     definitions::Defined,
-    prices::{ui::offer, watchlist::labels::Labels},
     ui::{
         frame::{
             layout::{self, Frames, Section},
             response::Page,
         },
         widgets::{
-            fields, list,
+            fields, list, money,
             overview::{Overview, Overviews},
             time, value,
         },
@@ -46,12 +45,12 @@ use crate::{
 const FACTS_MAX: usize = 3;
 
 /// The parameters of an [`ItemsQuery`].
-pub(crate) const PARAMETERS: [&str; 7] = ["search", "site", "field", "value", "gone", "sort", "cursor"];
+pub const PARAMETERS: [&str; 7] = ["search", "site", "field", "value", "gone", "sort", "cursor"];
 
 /// Query of the URL. Unknown parameters are ignored, because links from other sites may add some.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-pub(crate) struct ItemsQuery {
+pub struct ItemsQuery {
     search: Option<String>,
     site: Option<String>,
     field: Option<String>,
@@ -63,7 +62,7 @@ pub(crate) struct ItemsQuery {
 }
 
 /// `GET /app/items`.
-pub(crate) async fn page(
+pub async fn page(
     State(web): State<WebState>,
     Extension(frames): Extension<Frames>,
     Extension(overviews): Extension<Overviews>,
@@ -75,33 +74,25 @@ pub(crate) async fn page(
     let selection = ItemSelection { search, site, field, value, hide_gone: !gone, sort }.without_blanks();
     let cursor = list::filled(cursor);
     let items = web.database.items(&selection, cursor.as_deref(), None);
-    match tokio::try_join!(items, overviews.latest(&web.database), Labels::read(&web.database)) {
-        Ok((page, overview, _)) if page.rows.is_empty() && overview.items == 0 && is_new_user(&web, &headers).await => {
-            Redirect::to("/app/add").into_response()
-        }
+    match tokio::try_join!(items, overviews.latest(&web.database), web.application.labels(&web.database, None)) {
         Ok((mut page, overview, labels)) => {
-            hide_stale_stock(&web, &mut page.rows).await;
+            let navigation = web.application.navigation();
+            if let Some(Navigation { add, .. }) = navigation.filter(|_| page.rows.is_empty() && overview.items == 0)
+                && is_new_user(&web, &headers).await
+            {
+                return Redirect::to(add.path).into_response();
+            }
+
+            web.application.hide_stale(&web.database, &mut page.rows).await;
             page.rows.iter_mut().for_each(|row| labels.apply_to_site(&mut row.stored.item.site));
             Page::ok(layout::page(
                 &frame,
                 "Items",
-                &render(&selection, cursor.is_none(), &page, &overview, &labels, frame.has_prices),
+                &render(&selection, cursor.is_none(), &page, &overview, &labels, frame.has_prices, navigation),
             ))
             .into_response()
         }
         Err(error) => Page::database_error(&frame, &error).into_response(),
-    }
-}
-
-/// Keeps an item that cannot be read from showing as in stock.
-async fn hide_stale_stock(web: &WebState, rows: &mut [ListedItem]) {
-    let sites = rows.iter().map(|row| row.stored.item.site.clone()).collect();
-    let sources = web.database.sources_of(sites).await.unwrap_or_default();
-    for row in rows {
-        let item = &row.stored.item;
-        if matches!(sources.staleness(&item.site, &item.id), Some(Staleness::Unreadable | Staleness::Overdue)) {
-            row.stock = None;
-        }
     }
 }
 
@@ -112,7 +103,7 @@ async fn is_new_user(web: &WebState, headers: &HeaderMap) -> bool {
 }
 
 /// Returns the selection of the page without a query.
-pub(crate) fn present() -> ItemSelection {
+pub fn present() -> ItemSelection {
     ItemSelection { hide_gone: true, ..ItemSelection::default() }
 }
 
@@ -121,13 +112,13 @@ pub(crate) fn url(selection: &ItemSelection) -> String {
     list::url(path(selection), parameters(selection))
 }
 
-/// Returns the path of a selection. Without a parameter, `/app/` may be the watchlist.
+/// Returns the path of a selection. Without a parameter, `/app/` may be the application's start page.
 fn path(selection: &ItemSelection) -> &'static str {
     if parameters(selection).is_empty() { "/app/items" } else { "/app/" }
 }
 
 /// Returns the URL of the page of an item.
-pub(crate) fn item_url(id: &str) -> String {
+pub fn item_url(id: &str) -> String {
     // Forms encode a space as `+`, which stands for itself in a path.
     format!(
         "/app/items/{}",
@@ -136,12 +127,12 @@ pub(crate) fn item_url(id: &str) -> String {
 }
 
 /// Returns what people call an item.
-pub(crate) fn title(item: &Item) -> &str {
+pub fn title(item: &Item) -> &str {
     label(&item.title, &item.url, &item.id)
 }
 
 /// Returns the price, with a mark if it is guessed; nothing for an item without one.
-pub(crate) fn marked_price(item: &Item) -> Markup {
+pub fn marked_price(item: &Item) -> Markup {
     html! {
         @if let Some((_, price)) = item.price() { (value::prominent(&price.to_string())) }
         @if has_guessed_price(item) { " " (fields::guessed()) }
@@ -161,13 +152,14 @@ fn render(
     overview: &Overview,
     labels: &Labels,
     has_prices: bool,
+    navigation: Option<&Navigation>,
 ) -> Markup {
     let source = selection.site.as_ref().or(overview.sites.first().filter(|_| overview.sites.len() == 1));
     html! {
         div.heading {
             h1 { "Items" }
             p.muted { (value::count(overview.items)) " stored, including any that are gone" }
-            a.button href="/app/add" { "Add a product" }
+            (list::add_button(navigation))
         }
         (search_form(selection, &labels.other_sites(&overview.sites), has_prices))
         (chips(selection))
@@ -289,7 +281,7 @@ fn nothing(selection: &ItemSelection, is_first: bool, overview: &Overview) -> Ma
 pub(crate) fn table(rows: &[ListedItem], shows_site: bool, now_ms: i64) -> Markup {
     let shows_price = rows.iter().any(|row| row.stored.item.price().is_some());
     let shows_change = rows.iter().any(|row| row.old_price.is_some());
-    let shows_stock = rows.iter().any(|row| offer::shown_stock(row).is_some());
+    let shows_stock = rows.iter().any(|row| money::shown_stock(row).is_some());
     let shows_state = shows_stock || rows.iter().any(|row| row.gone_at_ms.is_some());
     html! {
         table.items {
@@ -309,8 +301,8 @@ pub(crate) fn table(rows: &[ListedItem], shows_site: bool, now_ms: i64) -> Marku
                     tr.gone[row.gone_at_ms.is_some()] {
                         td.title { a href=(item_url(&item.id)) { (title(item)) } (facts(item)) }
                         @if shows_price { td.number { (marked_price(item)) } }
-                        @if shows_change { td.shift { (offer::change(row)) } }
-                        @if shows_state { td.state { (offer::availability(row)) } }
+                        @if shows_change { td.shift { (money::change(row)) } }
+                        @if shows_state { td.state { (money::availability(row)) } }
                         @if shows_site { td.site { (item.site) } }
                         td.moment { (time::ago(row.stored.stored_at_ms, now_ms)) }
                     }

@@ -13,8 +13,8 @@ use symphony_model::{
     },
     listing::ListedItem,
     number::NumberColumns,
+    price::PriceStep,
 };
-use symphony_prices_model::watchlist::PriceStep;
 use symphony_store::{DatabaseError, Store};
 
 use super::{

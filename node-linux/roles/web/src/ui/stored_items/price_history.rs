@@ -8,8 +8,8 @@ use symphony_model::{
     change::{Change, ChangeKind, ChangeQuery},
     item::Money,
     listing::ListedItem,
+    price::{PriceStep, StepKind},
 };
-use symphony_prices_model::watchlist::{PriceStep, StepKind};
 use symphony_store::{DatabaseError, Store};
 
 /// A price or another number before and after a change.
@@ -39,7 +39,7 @@ impl<T> Move<T> {
 }
 
 /// Returns the whole history of an item's price, the oldest step first.
-pub(crate) async fn history(database: &Store, row: &ListedItem) -> Result<Vec<PriceStep>, DatabaseError> {
+pub async fn history(database: &Store, row: &ListedItem) -> Result<Vec<PriceStep>, DatabaseError> {
     let item = &row.stored.item;
     let mut scan = database.scan_changes(ChangeQuery { item: Some(item.id.clone()), ..ChangeQuery::default() })?;
     let mut moves = Vec::new();

@@ -15,18 +15,16 @@ use symphony_model::{
 };
 
 use super::site;
-use crate::{
-    prices::ui::add::background::Jobs,
-    ui::{
-        forms::{
-            actions::Action,
-            form::{self, Control, FormData, INTERVALS, Input},
-            operator::{Operator, Submitted},
-        },
-        frame::{layout::Section, response::Page},
-        stored_items::record_table,
-        widgets::{list, value},
+use crate::ui::{
+    forms::{
+        actions::Action,
+        background::Jobs,
+        form::{self, Control, FormData, INTERVALS, Input},
+        operator::{Operator, Submitted},
     },
+    frame::{layout::Section, response::Page},
+    stored_items::record_table,
+    widgets::{list, value},
 };
 
 pub(crate) const PATH: &str = "/app/site";
@@ -58,7 +56,7 @@ const INPUTS: [Input; 9] = [
 ];
 
 /// Returns the URL of the form, with an address filled in.
-pub(crate) fn url(start: &str) -> String {
+pub fn url(start: &str) -> String {
     list::url(PATH, [("start", start)])
 }
 

@@ -18,7 +18,6 @@ use symphony_routes::previews::SampleRequest;
 
 use crate::{
     api::previews::RuleTrial,
-    prices::ui::cheaper,
     ui::{
         forms::{
             actions::{self, Action, Done},
@@ -27,6 +26,7 @@ use crate::{
         },
         frame::{layout::Section, response::Page},
         stored_items::changes,
+        tracking::money_inputs,
         widgets::{
             list::{self, Cursor},
             rule_summary::{details, events, url},
@@ -108,7 +108,7 @@ const RECIPIENTS: [Input; 5] = [
 ];
 
 fn all_inputs() -> Vec<Input> {
-    [&NAME[..], &cheaper::INPUTS, &OFFER_EVENTS, &EVENTS, &CHOICES, &RECIPIENTS].concat()
+    [&NAME[..], &money_inputs::INPUTS, &OFFER_EVENTS, &EVENTS, &CHOICES, &RECIPIENTS].concat()
 }
 
 /// `GET /app/rules`.
@@ -163,7 +163,7 @@ pub(crate) async fn edit(operator: Operator, Path(name): Path<String>, Query(don
 
 fn form_data(rule: &DefinitionView) -> FormData {
     let mut data = FormData::from_settings(&rule.settings, &all_inputs());
-    cheaper::fold_any_fall(&mut data);
+    money_inputs::fold_any_fall(&mut data);
     data.set("saved_as", &rule.name);
     data.set("version", rule.version.to_string());
     data
@@ -179,7 +179,7 @@ pub(crate) async fn submit(Submitted(operator, mut data): Submitted) -> Response
             stored = Some(operator.definition(Kind::Rule, name).await?);
         }
         let before = stored.as_ref().map_or(&Value::Null, |rule| &rule.settings);
-        let request = SettingsRequest(cheaper::unfold_any_fall(&data, before).apply_to(before, &all_inputs()));
+        let request = SettingsRequest(money_inputs::unfold_any_fall(&data, before).apply_to(before, &all_inputs()));
         if action == "try" {
             return Ok(Some(trial(&operator.send(Method::POST, "/v1/previews/rule", &request).await?)));
         }
@@ -224,7 +224,7 @@ async fn show(
 ) -> Page {
     let title = stored.map_or("New rule", |rule| &rule.name);
     let has_prices = operator.console.frames.read(Section::Rules).await.has_prices;
-    let of_offers = cheaper::shown(data).chain(OFFER_EVENTS).filter(|input| has_prices || data.has(input.key));
+    let of_offers = money_inputs::shown(data).chain(OFFER_EVENTS).filter(|input| has_prices || data.has(input.key));
     let conditions: Vec<_> = of_offers.chain(EVENTS).collect();
     let is_own = stored.is_none_or(|rule| rule.declared_by.is_empty());
     let main = html! {

@@ -14,7 +14,7 @@ use symphony_model::{
 use symphony_routes::problem::read_failed;
 
 use super::site_card;
-pub(crate) use super::site_card::url;
+pub use super::site_card::url;
 use crate::ui::{
     account::settings,
     forms::{
@@ -90,11 +90,8 @@ async fn content(operator: &Operator, name: &str, done: &Done) -> Result<(Markup
     let reloads = site.state == State::Active && (is_expected || site.running_since_ms.is_some());
     let is_own = site.declared_by.is_empty() && site.state != State::Undefined;
     let table = SiteTable::from(&site.settings);
-    let links = html! {
-        @if defined.product(name).is_some() { a.button.small href=(symphony_notify::product_page(name)) { "Product page" } }
-        @if is_own { a.button.small href={ (url(name)) "/edit" } { "Edit" } }
-        @if is_own && table.product_url().is_some() { a.button.small href={ (url(name)) "/price" } { "Pick the price" } }
-    };
+    let edit = html! { @if is_own { a.button.small href={ (url(name)) "/edit" } { "Edit" } } };
+    let links = web.application.site_buttons(&site, defined.is_managed(name), edit);
     let rules: Vec<_> = defined.rules_of(name).collect();
     let main = html! {
         nav.path aria-label="Breadcrumb" { a href="/app/sites" { "Sites" } }

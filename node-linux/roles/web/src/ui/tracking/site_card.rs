@@ -31,7 +31,7 @@ pub(crate) enum Place {
 }
 
 /// Returns the URL of the page of a site.
-pub(crate) fn url(name: &str) -> String {
+pub fn url(name: &str) -> String {
     format!("/app/sites/{}", encoded(name))
 }
 

@@ -93,7 +93,7 @@ async fn content(
             @if is_paged && tag.is_none() { p.muted { "the worst first" } }
             div.toolbar {
                 a.button.quiet href=(super::new_site::PATH) { "Add a site with selectors" }
-                a.button href="/app/add" { "Add a product" }
+                (list::add_button(web.application.navigation()))
             }
         }
         (done.notice())

@@ -59,7 +59,7 @@ pub(crate) fn source(item: &Item, name: &str) -> Markup {
 }
 
 /// Returns a notice for each value that may be wrong.
-pub(crate) fn doubts(item: &Item) -> Markup {
+pub fn doubts(item: &Item) -> Markup {
     let text = |value: &Value| match (Money::of(value), value.as_str()) {
         (Some(money), _) => money.to_string(),
         (None, Some(text)) => Stock::from_name(text).map_or(text, |stock| stock.words()).to_owned(),

@@ -6,6 +6,7 @@ use symphony_routes::export::ExportFormat;
 use url::form_urlencoded::Serializer;
 
 use super::overview::MANY_SITES;
+use crate::application::Navigation;
 
 /// The query of a list that has only pages.
 #[derive(Deserialize)]
@@ -14,7 +15,7 @@ pub(crate) struct Cursor {
 }
 
 /// Returns a path with a query.
-pub(crate) fn url<'a>(path: &str, parameters: impl IntoIterator<Item = (&'a str, &'a str)>) -> String {
+pub fn url<'a>(path: &str, parameters: impl IntoIterator<Item = (&'a str, &'a str)>) -> String {
     let query = Serializer::new(String::new()).extend_pairs(parameters).finish();
     if query.is_empty() { path.to_owned() } else { format!("{path}?{query}") }
 }
@@ -55,7 +56,7 @@ pub(crate) fn chips(chips: &[(String, String)]) -> Markup {
 }
 
 /// Returns the links that export all pages of a list.
-pub(crate) fn exports(list: &str, parameters: &[(&str, &str)]) -> Markup {
+pub fn exports(list: &str, parameters: &[(&str, &str)]) -> Markup {
     html! {
         p.exports {
             "Export this list:"
@@ -85,7 +86,7 @@ pub(crate) fn history_export(kind: &str, name: &str) -> Markup {
 }
 
 /// Returns the links to the first and the next page.
-pub(crate) fn pages(path: &str, parameters: &[(&str, &str)], is_first: bool, next: Option<&str>) -> Markup {
+pub fn pages(path: &str, parameters: &[(&str, &str)], is_first: bool, next: Option<&str>) -> Markup {
     let at = |cursor| url(path, parameters.iter().copied().chain(cursor));
     html! {
         nav.pages aria-label="Pages" {
@@ -100,6 +101,11 @@ pub(crate) fn pages(path: &str, parameters: &[(&str, &str)], is_first: bool, nex
 }
 
 /// Returns none for an empty input of a form.
-pub(crate) fn filled(text: Option<String>) -> Option<String> {
+pub fn filled(text: Option<String>) -> Option<String> {
     text.filter(|text| !text.trim().is_empty())
+}
+
+/// Returns the button that leads to the application's page for a new site, if there is an application.
+pub(crate) fn add_button(navigation: Option<&Navigation>) -> Markup {
+    html! { @if let Some(Navigation { add, .. }) = navigation { a.button href=(add.path) { (add.label) } } }
 }

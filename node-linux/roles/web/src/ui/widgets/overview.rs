@@ -22,7 +22,7 @@ pub(crate) struct Overview {
 
 /// Reads the overview at most once per second. Clones share it.
 #[derive(Clone, Default)]
-pub(crate) struct Overviews {
+pub struct Overviews {
     recent: Cached<Arc<Overview>>,
     /// The last one of any age.
     last: watch::Sender<Option<Arc<Overview>>>,

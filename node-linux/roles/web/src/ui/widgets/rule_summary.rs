@@ -35,12 +35,13 @@ const OTHER_WORDS: [(&str, &str); 7] = [
     ("notify", "To _."),
 ];
 
-pub(crate) fn url(name: &str) -> String {
+/// Returns the path of a rule's page.
+pub fn url(name: &str) -> String {
     format!("/app/rules/{}", encoded(name))
 }
 
 /// Returns what a rule reports, with a link to its page.
-pub(crate) fn link(rule: &Definition) -> Markup {
+pub fn link(rule: &Definition) -> Markup {
     html! {
         (events(&rule.settings)) " " a href=(url(&rule.name)) aria-label={ "Edit the rule " (rule.name) } { "Edit" }
         @if rule.state == State::Paused { " " span.badge.plain { "paused" } }
@@ -48,7 +49,7 @@ pub(crate) fn link(rule: &Definition) -> Markup {
 }
 
 /// Returns a sentence such as "Reports when an item is new."
-pub(crate) fn events(settings: &Value) -> String {
+pub fn events(settings: &Value) -> String {
     let events = words(settings, &EVENT_WORDS).join(", or when ").replace(" by 0% or more", "");
     format!("Reports when {events}.")
 }

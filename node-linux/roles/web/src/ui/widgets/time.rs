@@ -8,7 +8,7 @@ use axum::{
     response::Response,
 };
 use maud::{Markup, html};
-pub(crate) use symphony_adapters::unix_time::now_ms;
+pub use symphony_adapters::unix_time::now_ms;
 use time::{OffsetDateTime, UtcOffset, format_description::BorrowedFormatItem, macros::format_description};
 use tz::TimeZone;
 
@@ -70,7 +70,7 @@ pub(crate) fn zone_choice(chosen: &str) -> Markup {
 }
 
 /// Returns the age of a time. The time itself is in the tooltip.
-pub(crate) fn ago(moment_ms: i64, now_ms: i64) -> Markup {
+pub fn ago(moment_ms: i64, now_ms: i64) -> Markup {
     element(moment_ms, &relative(moment_ms, now_ms))
 }
 

@@ -8,11 +8,11 @@ use symphony_model::{
     price::UNKNOWN_CURRENCY,
     text::{shorten, with_separators},
 };
-pub(crate) use symphony_routes::prose::{capitalized, prose};
+pub use symphony_routes::prose::{capitalized, prose};
 use url::Url;
 
 /// Longest text in a list, in characters.
-pub(crate) const SHORT_CHARS_MAX: usize = 80;
+pub const SHORT_CHARS_MAX: usize = 80;
 
 /// Returns a whole value.
 pub(crate) fn full(value: &Value) -> Markup {
@@ -58,7 +58,7 @@ fn money(value: &Value) -> Option<String> {
 }
 
 /// Returns a price for large or bold type, in which a note on its currency stays small.
-pub(crate) fn prominent(price: &str) -> Markup {
+pub fn prominent(price: &str) -> Markup {
     match price.strip_suffix(UNKNOWN_CURRENCY) {
         Some(amount) => html! { (amount) small { (UNKNOWN_CURRENCY) } },
         None => html! { (price) },
@@ -66,7 +66,7 @@ pub(crate) fn prominent(price: &str) -> Markup {
 }
 
 /// Returns `text` as a link if it is an HTTP URL. Other URLs, such as `javascript:`, stay text.
-pub(crate) fn source(text: &str) -> Markup {
+pub fn source(text: &str) -> Markup {
     match http_url(text) {
         Some(url) => link(&url, text),
         None => html! { (text) },
@@ -79,7 +79,7 @@ pub(crate) fn size(bytes: u64) -> String {
 }
 
 /// Returns a number with its digits in groups of three.
-pub(crate) fn count(number: u64) -> String {
+pub fn count(number: u64) -> String {
     with_separators(&number.to_string())
 }
 

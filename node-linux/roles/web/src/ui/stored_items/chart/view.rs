@@ -9,18 +9,19 @@ use crate::ui::widgets::{list, time::DAY_MS};
 /// The query of a page with a chart.
 #[derive(Clone, Default, Deserialize)]
 #[serde(default)]
-pub(crate) struct ChartView {
+pub struct ChartView {
     /// Whether the chart has the prices of other sources too.
-    pub(crate) others: bool,
-    pub(crate) range: TimeRange,
+    pub others: bool,
+    /// The period.
+    pub range: TimeRange,
     /// The path of the only number that has a chart beside the price.
-    pub(crate) field: Option<String>,
+    pub field: Option<String>,
 }
 
 /// The time before its end that a chart shows.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum TimeRange {
+pub enum TimeRange {
     Week,
     Month,
     Quarter,
@@ -41,7 +42,7 @@ const RANGES: [(TimeRange, Option<&str>, &str); 5] = [
 
 impl ChartView {
     /// Returns the URL of a page with this view.
-    pub(crate) fn url(&self, page: &str) -> String {
+    pub fn url(&self, page: &str) -> String {
         let range = RANGES.into_iter().find(|(range, ..)| *range == self.range).and_then(|(_, name, _)| name);
         let field = self.field.as_deref().map(|path| ("field", path));
         let parameters = [self.others.then_some(("others", "true")), range.map(|name| ("range", name)), field];
