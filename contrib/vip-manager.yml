@@ -1,6 +1,6 @@
 # Keeps a floating address on the leader's machine, with vip-manager 3 (in Debian: vip-manager2).
 # The same file on all machines. Replace the interface and the address.
-# It needs vip-manager-haproxy.cfg: see docs/integration.md.
+# It needs vip-manager-haproxy.cfg, because vip-manager 3.0 keeps the address while its check gets no response at all.
 ip: 192.0.2.101
 netmask: 24
 interface: eth0

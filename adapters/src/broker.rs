@@ -2,6 +2,9 @@
 //!
 //! Delivery is at least once. A message is published when [`Broker::publish`] returns `Ok`. It stays in the queue until
 //! its delivery is settled: acknowledged, requeued or rejected.
+//!
+//! Messages are limited in size when they are published, because AMQP limits a consumer only by their number. That
+//! bounds the manager's memory.
 
 #[cfg(feature = "amqp")]
 pub mod amqp;

@@ -4,6 +4,8 @@
 //! same time. A temporary file is locked while it is in use. The next replacement deletes those that a crash has left.
 //!
 //! All functions block.
+//!
+//! The crate `tempfile` alone would sync neither the file nor its folder, and would not delete what a crash has left.
 
 use std::{
     ffi::OsStr,

@@ -1,6 +1,9 @@
 //! FTP server with one folder. It supports TLS and passive data connections.
 //!
 //! The account of the roles may do everything. The optional account of suppliers only uploads: see `session::supplier`.
+//!
+//! The crate libunftp is not used, because it reads unbounded lines before login, and panics when a client leaves
+//! during a listing.
 
 mod account;
 mod control;

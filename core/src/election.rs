@@ -24,6 +24,9 @@
 //! (`founding`), the order in which followers campaign (`succession`), leases that a hand-over waits for (`exclusive`),
 //! promises from before a restart (`earlier_promise`), members that are too small for a document (`room`), and a
 //! preferred peer that keeps resetting (`resets`).
+//!
+//! A follower states the length of its promise. The leader never assumes another node's timeout, so you can change
+//! timeouts one node at a time.
 
 mod candidate;
 mod document;

@@ -6,6 +6,8 @@
 //! The latest record is the intact one with the highest sequence number, on any page. Pages have no markers, and the
 //! page of the latest record is never erased. So a loss of power in a write or an erasure leaves only bytes that fail
 //! their checksum, and records that are older. No word is written twice between two erasures.
+//!
+//! The crate sequential-storage is not used, because after a torn erasure it can overlook the state for ever.
 
 mod layout;
 mod record;

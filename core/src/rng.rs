@@ -1,4 +1,6 @@
 //! A small pseudo-random generator for election timeouts and session numbers. It is not fit for secrets.
+//!
+//! It is our own, because a recording contains its state, and must replay with the same numbers in later releases.
 
 /// PCG-XSH-RR 64/32 (O'Neill, "PCG: A family of simple fast space-efficient statistically good algorithms for random
 /// number generation", 2014), with the stream number 54 of the published example.

@@ -17,6 +17,9 @@
 //!
 //! `docs/protocol.md` in the repository specifies every byte and every rule, and `tests/vectors` has datagrams of every
 //! kind. [`Envelope`] reads and decrypts single datagrams.
+//!
+//! DTLS or Noise would not do: the handshake must also reveal a lost or old state, and fit the core's limits of flash
+//! and RAM.
 
 mod cipher;
 mod claim;

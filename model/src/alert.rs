@@ -31,6 +31,13 @@
 //! A mail with very many alerts skips "filter". So does a webhook.
 //!
 //! A rule can also ask for events about money and stock. The [`Observer`] of the application decides those.
+//!
+//! A number that equals a limit has not crossed it. A limit fires again only after the number was clearly back, or has
+//! stayed back for a while, at most 12 hours. A webhook gets every crossing. In a table, a limit judges the unit of the
+//! last list, or else the commonest. A number without a unit counts as another unit, unless it is 0.
+//!
+//! The notice about a limit's missing field is repeated only after the limit has worked for a week. Among many items, a
+//! bad value that is replaced within 10 minutes can go unnoticed.
 
 mod delivery;
 pub mod destination;

@@ -121,7 +121,7 @@
 // - No function blocks. Use a node from one task at a time.
 // - A start takes the most stack. The repository's docs/performance.md has the measured sizes.
 //
-// Sizes, codes, structs and functions follow, in this order. docs/boards.md in the repository covers timings, keys and flash.
+// Sizes, codes, structs and functions follow, in this order. docs/firmware.md in the repository covers timings, keys and flash.
 //
 // cbindgen makes this file from cbindgen.toml and src: edit those.
 // SPDX-License-Identifier: MIT OR Apache-2.0
@@ -590,7 +590,7 @@ typedef struct {
     sy_key accept;
 } sy_keys;
 
-// The timing of elections. docs/boards.md has values for Ethernet, Wi-Fi, Thread and CAN.
+// The timing of elections. docs/firmware.md has values for Ethernet, Wi-Fi, Thread and CAN.
 typedef struct {
     // The time between two heartbeats of a leader.
     uint64_t heartbeat_us;

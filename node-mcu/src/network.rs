@@ -7,6 +7,9 @@
 //!
 //! Instead, [`transport`] puts datagrams into an [`outbox`]. A wrapper around the network [`device`] sends them, with
 //! hardware addresses from an [`arp`] cache of its own. The stack never waits for a member.
+//!
+//! smoltcp forgets the hardware address of a silent host after 60 s, so that is when a plain loop would lose its
+//! leader. With the wrapper, a dead member costs one more broadcast a second, and other frames pass unchanged.
 
 mod arp;
 pub(crate) mod device;

@@ -7,7 +7,7 @@
 //! If the latest state decays later, the previous one is read too, and a vote may be forgotten. Peers tell a node at
 //! its start which vote they got last, so it finds out, unless it reaches none of them before it votes again.
 //!
-//! `docs/boards.md` in the repository says how long the flash lasts.
+//! `docs/firmware.md` in the repository says how long the flash lasts.
 
 mod sequential_map;
 

@@ -3,6 +3,10 @@
 Symphony indexes an item some seconds after its last write, and that work counts. So that these waits overlap, each
 scenario has an installation and a thread of its own. The scenarios take turns with their work. What an idle
 installation uses in the same time is subtracted.
+
+The plain merge loads a file into a staging table, and stores the rows that differ. For an export, the database itself
+writes the result of one query as CSV. The memory is that of the largest process while an item with one long text is
+stored, changed and indexed. The item's part is what the peak has grown since the start.
 """
 
 import argparse

@@ -119,7 +119,8 @@ def the_reader_sees_only_the_views_also_after_a_restore(clone):
             assert "permission denied" in report(statement), statement
 
     check()
-    backup, restore = re.findall("```sh\n(.*?)```", clone.section("docs/compose.md", "Save and restore"), re.DOTALL)[:2]
+    section = clone.section("docs/data.md", "Backup under Compose")
+    backup, restore = re.findall("```sh\n(.*?)```", section, re.DOTALL)[:2]
     clone.run(f"{backup}{restore}docker compose up --wait")
     check()
 

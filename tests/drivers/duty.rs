@@ -20,7 +20,7 @@ pub(super) const CALL_PATIENCE: u32 = 20;
 /// repeats its step-down after the same time.
 const BACKOFF_MAX: u32 = 64;
 
-/// docs/boards.md: a node that has heard nobody speaks again within "eight of the longest election timeouts".
+/// docs/firmware.md: a node that has heard nobody speaks again within "eight of the longest election timeouts".
 const RECONNECTION: u32 = 8;
 
 /// docs/firmware.md: another node "leads within three election timeouts". A reluctant one stands back for two more.

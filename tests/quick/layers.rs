@@ -5,31 +5,37 @@ use std::{fs, path::Path};
 use toml::Table;
 
 /// The folder of each crate, and the crates that it may use.
-const LAYERS: [(&str, &str); 19] = [
+const LAYERS: [(&str, &str); 24] = [
     ("core", ""),
     ("model", ""),
-    ("model/prices", "model"),
     ("node-linux/readers/extract", "model"),
-    ("node-linux/readers/feed", "model prices extract"),
+    ("node-linux/readers/feed", "model extract"),
     ("adapters", "raft model"),
     ("adapters/client", "model adapters"),
-    ("adapters/store", "raft model prices adapters"),
+    ("adapters/store", "raft model adapters"),
     ("node-linux/shared/config", "raft model extract adapters"),
     ("node-linux/shared/service", "raft model adapters client config"),
     ("node-linux/roles/cluster", "raft model adapters client config service"),
-    ("node-linux/shared/notify", "model prices adapters client store config service"),
+    ("node-linux/shared/notify", "model adapters client store config service"),
     ("node-linux/shared/faults", "model adapters store notify"),
-    ("node-linux/shared/routes", "model prices adapters client store config service notify faults"),
-    (
-        "node-linux/roles/web",
-        "raft model prices adapters client store config service cluster feed notify faults routes",
-    ),
+    ("node-linux/shared/routes", "model adapters client store config service notify faults"),
+    ("node-linux/roles/web", "raft model adapters client store config service cluster feed notify faults routes"),
     ("node-linux/roles/manager", "model adapters client store config service notify faults routes"),
     ("node-linux/roles/scraper", "model extract adapters client config service"),
     ("node-linux/shop", "adapters config service"),
+    ("node-linux/prices/model", "model"),
+    ("node-linux/prices/extract", "model extract"),
+    ("node-linux/prices/feed", "model extract feed"),
+    ("node-linux/prices/store", "model adapters store prices-model"),
+    ("node-linux/prices/scraper", "model extract adapters config scraper prices-model prices-extract"),
+    (
+        "node-linux/prices/web",
+        "model feed adapters store config service notify routes web prices-model prices-feed prices-store",
+    ),
     (
         "node-linux",
-        "raft model prices extract feed adapters client store config service cluster notify faults routes web manager scraper shop",
+        "raft model extract feed adapters client store config service cluster notify faults routes web manager scraper shop \
+         prices-model prices-feed prices-scraper prices-web",
     ),
 ];
 
@@ -46,6 +52,15 @@ fn no_crate_depends_on_one_above_or_beside_it() {
             let is_allowed = allowed.split(' ').any(|part| *name == format!("symphony-{part}"));
             assert!(is_allowed, "{folder} depends on {name}");
         }
+    }
+}
+
+/// This covers the tests of each crate too, so the pipeline is built and tested without the tracker.
+#[test]
+fn only_the_program_depends_on_the_price_tracker() {
+    let is_pipeline = |folder: &&str| *folder != "node-linux" && !folder.starts_with("node-linux/prices/");
+    for folder in LAYERS.map(|(folder, _)| folder).into_iter().filter(is_pipeline) {
+        assert!(!manifest(folder).to_string().contains("symphony-prices"), "{folder} depends on the price tracker");
     }
 }
 

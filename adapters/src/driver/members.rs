@@ -1,4 +1,8 @@
 //! Adds, removes and replaces members.
+//!
+//! A pending replacement is only in the memory of each member. In the document it would need a new format, which
+//! members of the previous release cannot read. If all members restart and forget it, an old member that is dead still
+//! causes an alarm, and one that runs counts like any other.
 
 use symphony_raft::{Member, NodeId, supervisor::MemberTask};
 use tokio::sync::watch;

@@ -1,4 +1,7 @@
 //! The HTTP server of all roles, with limits, metrics and graceful shutdown.
+//!
+//! It has its own loop, because that of axum limits neither the number of connections nor the time for a request's
+//! head.
 
 use std::{
     convert::Infallible,

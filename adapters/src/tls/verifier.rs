@@ -5,6 +5,8 @@
 //! marked as authorities. Either way, dates and name are checked, and the server must prove that it has the key.
 //!
 //! webpki does not check `CA:TRUE` in a root certificate. So only the certificates of authorities become roots.
+//!
+//! The common name is enough only in a certificate that is itself trusted, and that has no alternative names.
 
 use std::time::Duration;
 

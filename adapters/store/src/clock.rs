@@ -5,6 +5,9 @@
 //!
 //! Deadlines are stored as times of this clock. If it is set back by an hour, a mail that was due in a minute would wait
 //! for 61 minutes. So a step back moves the stored deadlines back by the same amount.
+//!
+//! Only certificates, the recovery of a cluster, and offers that a page dates with `validFrom` or `priceValidUntil`
+//! need the right time. For retention, a long stop or a step of the clock ages data by only one day.
 
 use std::time::Duration;
 

@@ -7,6 +7,9 @@
 //! the peer must answer without a gap for 8 times as long as it has last led, after the third for 16 times, and from then
 //! on for 32 times. So a peer that always resets after a minute of work waits for 8, 16 and then 32 minutes. A leadership
 //! of more than 30 minutes clears the count.
+//!
+//! The wait does not apply to elections, so two nodes that both keep restarting can succeed each other beside a healthy
+//! third.
 
 use crate::time::Duration;
 

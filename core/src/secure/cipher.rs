@@ -1,6 +1,21 @@
 //! Authenticated encryption: XChaCha20-Poly1305, or Ascon-AEAD128 with the feature `ascon`.
 //!
 //! Keys that are derived for one datagram are not wiped: the shared key stays in memory anyway.
+//!
+//! XChaCha20-Poly1305 is composed here, as RFC 8439, section 2.8, describes. The crate `chacha20` supplies HChaCha20
+//! and the key stream. The crate `poly1305` computes the tag, and compares it in constant time before anything is
+//! decrypted. Ascon-AEAD128 comes whole from the crate `ascon-aead`, and only the derivation of a key from the longer
+//! nonce is ours.
+//!
+//! These tests check the composition:
+//!
+//! - A test below encrypts a plaintext of every length from 0 to 1,200 bytes, the size of the largest datagram.
+//!   Ciphertext and tag must equal those of `chacha20poly1305`, and decryption must return the plaintext. Key, nonce
+//!   and associated data are fixed.
+//! - `core/tests/vectors.rs` compares every byte of datagrams of every kind, which `tests/vectors/check.py` makes with
+//!   libsodium. Each must be refused if any one bit is changed, or if it is cut short at any length.
+//! - The core's tests and the simulator play peers and attackers with `tests/sim/src/encryption/cipher.rs`, a second
+//!   implementation that uses `chacha20poly1305`.
 
 pub(super) const NONCE_SIZE: usize = 24;
 pub(super) const TAG_SIZE: usize = 16;

@@ -2,6 +2,57 @@
 //!
 //! Retirement cannot be undone, so a node retires only if going on could break a safety rule. The table "Retirement" in
 //! `docs/protocol.md` has one row for each arm of [`decide`], in the same order.
+//!
+//! # What retirement does not catch
+//!
+//! These cases are the reasons for the rules in `docs/security.md`.
+//!
+//! **All founders lose their states**, and elect a second leader. The only founder retires when it hears any other
+//! member. Several founders retire only when they hear the real leader or one of its followers; members without a
+//! leader only cause an alarm. If the founders were removed, nobody sends them anything.
+//!
+//! **A state is restored.**
+//!
+//! - A state from when the node had the only vote leads until it hears another member. `join` prevents that only in the
+//!   program `symphony`, and only if the state has never had a peer.
+//! - A state from the node's latest run, or with more starts than its peers know, passes for a restart, unless a peer
+//!   remembers a later vote. A confirmed change can be lost. A board that spares its flash and restarts forgets its
+//!   peers' starts of the last five minutes.
+//! - A restored majority can bring back the old list of members. If those were removed since, their leader can last
+//!   beside the real one.
+//! - With the same seed as before, the node repeats nonces.
+//!
+//! **A cluster is founded again with the same key and name, and old machines come back.** One old machine usually
+//! causes only an alarm that names it, with these exceptions:
+//!
+//! - New nodes retire if the old machine leads or follows any leader, even a new one that it has never met. They also
+//!   retire if it is a founder with a vote and the new cluster has made no change yet, or if the new cluster has only
+//!   one vote.
+//! - A new node that it has never met can take the old members and value from it, and pass them on. The new nodes may
+//!   then be no majority, or elect the old machine.
+//! - A majority of old machines retires some new nodes. If the others are still a majority, both clusters keep a
+//!   leader, perhaps without an alarm in the new one.
+//!
+//! **A cluster is cloned with the same key and name.** A node of the one can retire nodes of the other. After any
+//! change of members or value, the clone also keeps the original's addresses, whatever its settings say.
+//!
+//! **A machine resumes from a snapshot of its memory.**
+//!
+//! - Until the node starts over, it may use the rest of an old lease, vote a second time, and repeat nonces. Two
+//!   datagrams with one nonce reveal something of their contents, but not the key. Afterwards the node is like a
+//!   restored state that passes for a restart.
+//! - A copy beside its running original, or a second copy, can pass for a restart, and the original then retires.
+//!   Copies that start over at the same reading of their clocks go on repeating nonces.
+//! - Snapshots retire if another machine remembers a later election or restart, even if they are the majority. Resuming
+//!   counts as a start, so a machine that goes back to one snapshot twice retires too.
+//!
+//! A resumed node learns of the snapshot from a peer that remembers one of its later datagrams. With heartbeats of 250
+//! ms, that takes two seconds if the peer leads, and about ten otherwise. A snapshot goes unnoticed in these cases:
+//!
+//! - No peer remembers a later datagram. All that got one have restarted since, or have gone back at least as far.
+//! - The snapshot is only seconds old, so that the node's counters catch up before a peer asks.
+//! - The peers that remember are followers with the bare core or the C library. The node then starts over in a later
+//!   election.
 
 use core::cmp::Ordering;
 

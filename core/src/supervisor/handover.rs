@@ -11,6 +11,17 @@
 //!
 //! A voter *defers* if its own work has failed lately: it then does not take the work from a leader of lower priority.
 //! The module `work` has the lengths of these waits.
+//!
+//! A leader that cannot work and knows no successor steps down, because it cannot tell whether a standby is dead or
+//! only cut off from it. If the standby is dead, that costs one election.
+//!
+//! An exclusive lease delays the hand-over instead of the successor. A plain lease can end early, so a successor that
+//! must not overlap has to wait a whole lease. With an exclusive lease, the leader keeps its heartbeats going until its
+//! program has stopped.
+//!
+//! The driver never shortens a time that `lease.remaining()` has returned, because the work may have loaded that time
+//! into a hardware timer, which outlives the work's future. Only these returned times delay a hand-over. Work that
+//! never calls `remaining` moves at once.
 
 use super::work::WorkHistory;
 use crate::{Command, CommandError, Instant, MemberKind, Node, NodeId, Role};

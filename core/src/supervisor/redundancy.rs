@@ -19,6 +19,30 @@
 //! For example, node 1 leads, and the link between nodes 2 and 3 breaks. Node 2 probes node 3 in vain for 20 turns,
 //! about 43 s. It then raises [`Alarm::Unreachable`], and reports that to node 1 every 6 s. Node 1 raises the same
 //! alarm.
+//!
+//! # What raises no alarm
+//!
+//! A broken link takes longer to show in clusters of more than 16 members, and a failure that comes and goes takes
+//! longer, the rarer it is. The loss of 5 % of all datagrams raises no alarm if the shortest election timeout is four
+//! heartbeats or more, and a step of the work takes at most a fifth of a heartbeat. With `Timing::LOCAL`, or with
+//! longer steps, that loss does interrupt the work.
+//!
+//! Besides those in `docs/library.md`, these weaknesses go unnoticed:
+//!
+//! - Storage that is too slow for an election, once `LoopStalled` has ended. The probes write nothing, but on Linux a
+//!   follower notices a state file that has become read-only.
+//! - A former leader whose work has failed or stalled, once its alarm has ended.
+//! - On tokio, work that reloads a timer too late. Only the watchdog finds that.
+//! - With a driver, a member that is too late only by the output's stop time, which the driver does not know.
+//! - A member that misses only values that are replaced within a second or two.
+//! - A link between two followers that delays datagrams by less than a lease, or loses only long ones. It shows once
+//!   one of them leads.
+//! - Short and rare outages of a link, such as 35 s in every 20 minutes. A longer outage that is as rare shows only
+//!   while it lasts.
+//! - Restarts of all members in turn, as with one bug in their firmware. Only a member that stays up can count them.
+//! - The saves of a member that runs a plain `Node`, and the link between two such members.
+//!
+//! A member that cannot save a new term sends nothing, so the leader shows `MemberSilent` instead of `CannotSave`.
 
 mod cover;
 mod interruptions;

@@ -13,6 +13,8 @@
 //! 4. Any other added entry *joins* the definition of its name, or creates it. If other files have it already, settings
 //!    that have counted before, or that one of them declares, change nothing. So a new scraper with an old file undoes
 //!    no edit.
+//!
+//! If the leader's file won instead, a rule would change with each failover between two nodes whose files differ.
 
 use std::collections::{HashMap, HashSet};
 

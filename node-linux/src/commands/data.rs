@@ -1,4 +1,6 @@
 //! Commands that work on the database itself: `backup`, `restore`, `move` and `password`.
+//!
+//! A backup from PostgreSQL has no indexes, so a restore into a folder builds them in `TMPDIR`.
 
 mod backup;
 mod interrupt;

@@ -1,4 +1,6 @@
 //! `symphony member` and `symphony value`: the members of the election, and the value that they share.
+//!
+//! Recoveries in quick succession push the term ahead of the clock.
 
 use std::process::ExitCode;
 

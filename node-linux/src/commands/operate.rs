@@ -1,4 +1,6 @@
 //! The commands that operate a cluster, and their help.
+//!
+//! A switchover fails if the new copy of the job fails within half a second, or before it has passed its check.
 
 use std::{fmt::Write as _, path::PathBuf, process::ExitCode};
 

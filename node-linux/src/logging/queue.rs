@@ -1,4 +1,7 @@
 //! A bounded queue between the code that logs and standard error.
+//!
+//! A stuck reader of the log must block no thread. So the queue has a limit in bytes, and counts the lines that it
+//! drops.
 
 use std::{
     collections::VecDeque,

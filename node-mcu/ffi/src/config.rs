@@ -103,7 +103,7 @@ pub struct sy_keys {
     pub accept: sy_key,
 }
 
-/// The timing of elections. docs/boards.md has values for Ethernet, Wi-Fi, Thread and CAN.
+/// The timing of elections. docs/firmware.md has values for Ethernet, Wi-Fi, Thread and CAN.
 #[repr(C)]
 pub struct sy_timing {
     /// The time between two heartbeats of a leader.

@@ -4,6 +4,8 @@
 //! The log leaves the board through UART0 as defmt frames, and UART1 is its console. Flash and random bytes come
 //! through semihosting, which needs an emulator or a debugger. If the emulator's folder has a file `board.conf`, the
 //! board takes its settings from there, and has no console. The button SELECT makes the node hand over its leadership.
+//!
+//! The drivers in this folder are our own, because embassy has none for this chip.
 
 #![no_std]
 #![no_main]

@@ -20,6 +20,7 @@ import pika
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
+PAGE = "docs/operations.md"
 DEADLINE = 400
 # One node has to hold all voters.
 ONE_NODE = """
@@ -56,13 +57,13 @@ def until(what, condition):
     sys.exit(f"timed out waiting for {what}: {error}")
 
 
-def obey(section, word=""):
-    return run("bash", "-euo", "pipefail", "-c", commands(section, word))
+def obey(section, word="", page=PAGE):
+    return run("bash", "-euo", "pipefail", "-c", commands(section, word, page))
 
 
-def commands(section, word):
-    """Returns the commands below a heading of docs/operations.md; with `word`, only the lines that contain it."""
-    text = (ROOT / "docs/operations.md").read_text().split(f"# {section}\n")[1]
+def commands(section, word, page=PAGE):
+    """Returns the commands below a heading of a page; with `word`, only the lines that contain it."""
+    text = (ROOT / page).read_text().split(f"# {section}\n")[1]
     lines = text.split("```sh\n")[1].split("```")[0].splitlines()
     return "\n".join(line for line in lines if word in line)
 
@@ -183,7 +184,7 @@ def first_steps(tls):
     with urllib.request.urlopen(link.replace("127.0.0.1", "manager"), timeout=DEADLINE, context=tls) as page:
         assert b"Choose a password" in page.read()
 
-    obey(section, "symphony backup")
+    obey("Backup in Kubernetes", page="docs/data.md")
     run("symphony", "restore", "--data", "restored", "symphony.backup")
 
     obey(section, "scale")

@@ -39,7 +39,7 @@ pub(super) fn on_sqlite(sections: &[Section]) {
     assert!(server.received().iter().any(has_sample));
 }
 
-/// Follows the move in docs/serve.md, and expects the same mail afterwards.
+/// Follows the move in docs/tracking.md, and expects the same mail afterwards.
 pub(super) fn on_postgresql(sections: &[Section]) {
     let [move_data, serve] = sections[0].commands.as_slice() else { panic!("{:?}", sections[0].commands) };
     assert_eq!(serve, "symphony serve");

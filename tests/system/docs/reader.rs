@@ -181,7 +181,7 @@ pub(crate) fn tracks_prices(sections: &[Section]) {
         text.replace("https://shop.example", &shop).replace("cargo run --", "symphony")
     };
     place.run(&format!("{CURL}curl {} > saved.html", product.trim()));
-    fs::write(place.path("symphony.toml"), fill(Page::read("docs/scraping.md").block("toml"))).unwrap();
+    fs::write(place.path("symphony.toml"), fill(Page::read("docs/tracking.md").block("toml"))).unwrap();
     for command in sections.iter().flat_map(|section| &section.commands).map(|command| fill(command)) {
         if command == "symphony serve" {
             let _serve = place.serve();
@@ -259,7 +259,7 @@ pub(crate) fn reads_a_report(sections: &[Section]) {
     place.run(&sections[0].blocks.concat());
     let report: serde_json::Value = serde_json::from_str(&place.run("cat demo-data/ftp/*.json")).unwrap();
     let names = |object: &serde_json::Value| object.as_object().unwrap().keys().cloned().collect::<Vec<_>>();
-    let page = Page::read("docs/messages.md");
+    let page = Page::read("docs/api.md");
     for name in [&report, &report["statistics"], &report["items"][0]].into_iter().flat_map(names) {
         assert!(page.code().contains(&name.as_str()), "the page does not name {name}");
     }
@@ -383,8 +383,8 @@ pub(crate) fn saves_and_restores(sections: &[Section]) {
     place.run(&format!("{own} symphony.backup"));
     let backups = || ["symphony.dump", "symphony.backup"].map(|name| fs::read(place.path(name)).unwrap());
     let before = backups();
-    let compose = Page::read("docs/compose.md");
-    let piped = compose.text.lines().find(|line| line.contains("symphony backup -")).unwrap();
+    let page = Page::read("docs/data.md");
+    let piped = page.text.lines().find(|line| line.contains("manager symphony backup -")).unwrap();
     let piped = piped.replace("docker compose exec -T manager symphony backup", &own);
     server.crash();
     for command in [save, &piped, &format!("{own} --replace symphony.backup")] {

@@ -37,6 +37,7 @@ const TABLE: &str = r#"<title>Oak table</title><h1>Oak table</h1><script type="a
      "offers": {"price": "249.00", "priceCurrency": "EUR", "availability": "InStock"}}
     </script><p class="price">249.00 EUR</p>"#;
 
+/// The first section is the tutorial's own, and the others are the tasks.
 pub(super) fn follow(sections: &[Section]) {
     let runtime = Runtime::new().unwrap();
     let mailbox = runtime.block_on(Mailbox::start());
@@ -44,13 +45,13 @@ pub(super) fn follow(sections: &[Section]) {
 
     let mut browser = reader.choose_password();
     reader.add_product(&mut browser);
-    reader.run_commands(sections.iter().filter(|section| section.page == TUTORIAL));
+    reader.run_commands(sections.iter().take(1));
     reader.get_mail(&mut browser, &mailbox);
     visit_further_pages(&mut browser);
 
     reader.add_first_rule();
     fs::write(reader.place.path("acme.csv"), Page::read("docs/feeds.md").block("csv")).unwrap();
-    reader.run_commands(sections.iter().filter(|section| section.page != TUTORIAL));
+    reader.run_commands(sections.iter().skip(1));
     reader.find_items_of_list(&mut browser);
 }
 

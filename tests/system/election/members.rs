@@ -46,7 +46,7 @@ async fn both_families() {
 }
 
 async fn python_client() {
-    let page = include_str!("../../../docs/integration.md");
+    let page = include_str!("../../../docs/exec.md");
     let program = page.split_once("```python\n").unwrap().1.split_once("```").unwrap().0;
     assert!(program.lines().count() <= 10, "{program}");
     let machines = Machines::new(PROGRAM);

@@ -1,4 +1,6 @@
 //! A connection to RabbitMQ that reconnects for ever.
+//!
+//! The URL may name several hosts, and lapin would reconnect only to the same one.
 
 use std::{sync::Arc, time::Duration};
 

@@ -8,6 +8,9 @@
 //! The column `home` of `change_ids` reveals the restore. It holds PostgreSQL's number (OID) for the table
 //! `changes_packed`, and a restore from a dump gives the table another number. In SQLite, the number is always 0.
 //! Symphony's own restore sets `home` to -1 in both.
+//!
+//! A change stores each value once, in `changes_packed`. The view `changes` shows the whole JSON of each change, also
+//! for the rows that earlier releases have stored unpacked.
 
 use serde::Deserialize;
 use symphony_adapters::sql::DatabaseError;

@@ -7,6 +7,9 @@
 //!
 //! A *recovery* (`symphony member recover`) makes one node a new cluster, with another origin and a much higher term. The
 //! former members know its salt, so the fence names the owner's origin too, and only a later recovery replaces that.
+//!
+//! Neither a name nor a timeout could decide the owner: most clusters have the default name, and silence does not prove
+//! that one has gone.
 
 use std::collections::BTreeSet;
 

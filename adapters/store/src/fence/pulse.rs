@@ -1,4 +1,7 @@
 //! The pulse: a random value that tells this database from every other, and from its older copies.
+//!
+//! The leader renews the pulse every 2 s, or every 20 s on SQLite, and is not ready while that fails. Followers compare
+//! the leader's pulse with the one that they read, which shows whether they use the same database.
 
 use symphony_adapters::sql::DatabaseError;
 

@@ -2,6 +2,14 @@
 //!
 //! The stream holds differences, so the state at a record's time is found by undoing the item's later changes. The records
 //! of an item are taken from the latest to the first, so that one walk serves them all.
+//!
+//! Late records are kept beside the stream, in `late_changes`, each with its whole state. A reader of the stream
+//! applies differences in turn, so its rows must never change. That table therefore also has the corrected version of
+//! the change after a late record, and pages and exports merge the two. A record that comes in time touches none of
+//! this.
+//!
+//! Storing a late record reads all later changes of its item. The record is stored once, under whichever `message_id`
+//! it is repeated.
 
 use std::collections::{BTreeMap, VecDeque};
 

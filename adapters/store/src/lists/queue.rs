@@ -1,4 +1,8 @@
 //! The queue of fetched price lists, with the processing state of each.
+//!
+//! A list is stored in steps of about half a second. Longer steps would be cheaper, but scraped items must wait until a
+//! step ends. While scraped items arrive, the steps are shorter. A long list lets SQLite's log grow to about 100 MB,
+//! because each checkpoint writes most pages of the indexes.
 
 use serde::Deserialize;
 use symphony_adapters::sql::DatabaseError;

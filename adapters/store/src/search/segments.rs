@@ -15,6 +15,13 @@
 //! Release 0.2.7 does not know the rule, so each leader also looks for items from a later term than their segment.
 //!
 //! An inverted index of the database, such as GIN or FTS5, took 70 µs or more for an item: twice the rest of its write.
+//!
+//! Items are indexed when they are 10 seconds old, some thousands at a time. The index is in two plain tables, because
+//! tantivy keeps files beside the database, which no other node could read.
+//!
+//! A search uses the index if that narrows it to few items. Otherwise each request scans ten thousand items. Counts are
+//! estimated beyond ten thousand. Each order of a list has an index of the database, although that slows every write,
+//! because each page would otherwise sort all items.
 
 use std::time::Duration;
 

@@ -13,6 +13,9 @@
 //! So a value that changes every second raises the alarm after 62 s, and after 183 s it is written only every 2.2 s.
 //! A witness whose controllers keep resetting is silent for about 10 s, and then saves five times. With a pause before each
 //! save, every vote would come too late. The last two rows need an endurance that the program has stated.
+//!
+//! With a tenth of the flash, or of its erasures, the delay of a failover is ten times as long. Only the leader delays
+//! new values, and a board that keeps restarting forgets its own wear.
 
 use crate::{Duration, Instant, alarm::ALARM_TIME, flash::Endurance};
 

@@ -10,6 +10,8 @@
 //! | `oracle` | Judges what the nodes send, and when they work |
 //! | `confirmations` | Judges what they confirm to their programs, by the flash of the members |
 //! | `situations` | Names what the inputs must reach |
+//!
+//! The oracle does not judge alarms, and all nodes share one clock.
 
 mod actions;
 mod board;

@@ -1,4 +1,8 @@
 //! The comparison of sources: a row for each product, with the offer of each source.
+//!
+//! An offer without a stock status counts as in stock, and a price of 0 as no price. An overdue offer is stale after
+//! five more minutes. An uploaded list is current until the next one comes, and shows its age after a week. The first
+//! comparison after a start or a long list takes longer.
 
 pub mod columns;
 pub mod offer_table;

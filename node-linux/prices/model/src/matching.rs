@@ -5,6 +5,10 @@
 //!
 //! An offer with both a GTIN and an MPN *links* them. If shop A lists GTIN 1 with "acme x7", and shop B only "acme x7", then
 //! B's offer joins GTIN 1. If shop C lists GTIN 2 with "acme x7" too, that link is void, because sizes often share an MPN.
+//!
+//! A GTIN matches in any of its lengths. Numbers with a wrong check digit, placeholders, coupon codes and a firm's
+//! internal EANs, which begin with 02, 04 or 2, match nothing. Brand and manufacturer's number ignore case, separators
+//! and legal forms.
 
 use std::collections::HashMap;
 

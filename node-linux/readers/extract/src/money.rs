@@ -2,6 +2,11 @@
 //!
 //! An element is flattened into a line that keeps its edges and styles. `amount` finds the numbers in it with their
 //! signs and labels, and `price` chooses among them.
+//!
+//! A parser of plain text would not do, because the text of a page no longer shows what is crossed out or hidden.
+//!
+//! An unknown currency is `XXX`. `1.234` and `1,234` are usually read as thousands. A crossed-out amount becomes
+//! `old_price`, unless only a style sheet crosses it out.
 
 mod amount;
 mod price;

@@ -1,4 +1,10 @@
 //! Checks a whole list and reports its problems, before any of its items is used.
+//!
+//! Each item has a fingerprint, a hash of its content. The rows of a price list are compared with these fingerprints
+//! while the list is checked, and only rows that differ are stored. A fingerprint of the raw cells would be cheaper,
+//! but it would also skip an unchanged row that a later release reads differently.
+//!
+//! Each list is guessed anew, because a supplier may change a notation or a column at any time.
 
 mod row_pass;
 mod sheet;

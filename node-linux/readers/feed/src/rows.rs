@@ -4,6 +4,10 @@
 //! - `duplicates`: finds rows with the same key.
 //! - `diff`: finds rows that differ from the stored items. `sampler` keeps some of them for a comparison.
 //! - `keyless`: collects the clues in rows that have lost their keys.
+//!
+//! An empty price, 0 or "on request" gives an item without a price, and a missing currency is `XXX`. Whole numbers that
+//! may be cents, as under `price_minor`, are refused until `price_per` is set. If a date of a sale is ambiguous, such
+//! as `03/04/2027`, the regular price counts, with a warning.
 
 pub mod article;
 pub mod checks;

@@ -1,4 +1,7 @@
 //! Starts the election from the configuration.
+//!
+//! If the members in `node.members` already run a cluster that began without this node, was recovered, or has removed
+//! it, the node joins that cluster.
 
 pub mod api;
 pub mod directory;

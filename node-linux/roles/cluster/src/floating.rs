@@ -16,6 +16,9 @@
 //! - A *rival* is another machine that answers on the network for an address that this node has.
 //! - A *neighbour* is a machine in `node.floating_neighbours`, such as the gateway.
 //! - A *bystander* is a member that never leads, such as a witness. It only reports its strays.
+//!
+//! A node hands over if it cannot set one, or if its link is down. The host keeps its own source addresses and routes,
+//! so `ip address` may show another prefix than the configured one, and a copy on `lo`.
 
 mod addresses;
 mod alarms;

@@ -2,6 +2,10 @@
 //!
 //! It hears `leader` only while this node holds a claim on the lease. The claim is dropped after it has heard
 //! `follower`, so a planned successor comes later. If the lease runs out, it hears `follower` shortly before.
+//!
+//! "Shortly" is a third of the lease. Runs never overlap: if the state changes during one, the hook runs once more with
+//! the latest state. A new shared value causes no run. If the hook exits by itself, its children keep running. If the
+//! node's output is a full pipe, the hook's output is dropped.
 
 use std::{os::fd::RawFd, path::PathBuf, process::Stdio, time::Duration};
 

@@ -1,4 +1,8 @@
 //! Makes messages dead letters. [`crate::faults`] finds them, and mails their causes.
+//!
+//! AMQP cannot show a message without delivering it, and a policy may delete it after a few deliveries. So the manager
+//! keeps dead letters in the database. Commands read them through the manager, because the embedded queue belongs to
+//! one process.
 
 mod collector;
 mod store;

@@ -8,6 +8,10 @@
 //! 4. `skipped` shows the operator what cannot be fetched.
 //! 5. `cleanup` deletes old files from the server once they are stored. `report` recognises the scraper's own files.
 //!    Any other file is compared with its stored copy first, and is fetched again if the two differ.
+//!
+//! These names count as unfinished uploads: `*.part`, `*.filepart`, `*.partial`, `*.tmp`, `*.temp`, `*.crdownload`,
+//! `*.upload`, `*.uploading`, `*.writing`, `*.inprogress`, `*.incomplete`, `*._COPYING_`, `~$*`, and a UUID after the
+//! extension.
 
 mod cleanup;
 mod fetch;

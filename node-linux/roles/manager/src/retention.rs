@@ -1,4 +1,7 @@
 //! Deletes the old data of the manager: dead letters, mails in files, and entries of the ledger.
+//!
+//! Retention trusts the table of files, not the FTP server. An entry of that table is deleted long after its file, so a
+//! folder that looks empty for a day does not cause everything to be fetched again.
 
 use std::{
     sync::Arc,

@@ -1,4 +1,7 @@
 //! Tells why a message was not stored: because nothing can be stored now, or because of that message.
+//!
+//! A locked row of `items` holds back only that item, until `manager.prefetch` messages wait, and gives 503 by HTTP.
+//! The leader's trial write fires the user's triggers, whose sequences can get gaps.
 
 use std::time::Duration;
 

@@ -8,6 +8,8 @@
 //! - `paging`: what a page says about further ones.
 //! - `row_count`: whether the rows reach a stated total. `seen_rows`: which of them an earlier page had.
 //! - `joined_list`: joins the pages.
+//!
+//! A list with `https` is never fetched over `http`. A public host gets one request a second.
 
 mod joined_list;
 mod json_page;

@@ -1,4 +1,9 @@
 //! Asks the leader: through the queue, where managers pass requests on, or within one process.
+//!
+//! Requests travel through the queue, with RabbitMQ's direct reply-to, so a scraper needs no API token. They have a
+//! queue of their own, because behind a backlog of items they would wait until every lease had expired. A run cannot be
+//! a message that stays unacknowledged until the run ends: 10,000 pages at one a second take 2.8 hours, and RabbitMQ
+//! allows 30 minutes.
 
 use std::{sync::Arc, time::Duration};
 

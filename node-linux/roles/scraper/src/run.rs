@@ -6,6 +6,21 @@
 //! 4. `report_end` sends the result on the way that `route` has chosen. `next_run` adds when the site is due again.
 //!
 //! `job` has what the schedule gives to a run.
+//!
+//! A run compares with the database, because the scraper's folder can be lost or outdated. The start of a run, its gone
+//! items and its result are internal messages in the queue of the items. The scraper waits until the start is stored,
+//! so no earlier message about the site is still on its way. It then downloads the items that differ from its journal.
+//!
+//! A run checks a missing item again at once, instead of delaying every gone item by an interval. Doubtful items wait
+//! in a file for the end of the run, which shows whether a field has vanished.
+//!
+//! A run that finds nothing new writes almost nothing. `serve` collects such results for up to two minutes, and repeats
+//! those checks after a crash.
+//!
+//! An item that somebody has deleted by SQL comes back while its site has it.
+//!
+//! A price that falls by more than half is fetched a second time, and the second response counts. For an item to be
+//! gone, its page must be missing or show other products. With selectors, it is enough that the item has left its list.
 
 mod baseline;
 mod begin;

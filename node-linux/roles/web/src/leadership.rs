@@ -9,6 +9,16 @@
 //!
 //! Only the cluster that owns the database can raise the fence. The store decides that by the node's
 //! [identity](symphony_store::Identity).
+//!
+//! A web node sends itself requests, and hands over if they fail. A retired node keeps running, because a restart would
+//! change nothing.
+//!
+//! A leader whose term is below the fence raises its term, so that the next election is above it.
+//!
+//! A node without the database is reluctant, so the election moves the leadership only if some node has it. A full disk
+//! makes no node reluctant, because it is full for all of them.
+//!
+//! A leader that cannot reach the database hands over after about 15 seconds, if another node can.
 
 mod adoption;
 mod announce;

@@ -1,4 +1,6 @@
 //! Reads and merges the sources of the configuration.
+//!
+//! No library does this, because an error must name the key and its source, and must not quote a secret.
 
 use std::{ffi::OsString, io, path::PathBuf, sync::Arc};
 

@@ -1,6 +1,8 @@
 //! Gives a message the form of its service, within the limits that the service documents.
 //!
 //! A link is shown as its URL, or has its host as its label. So the words of a shop never lead anywhere else.
+//!
+//! No library sends these messages. Each is one HTTP request, which must pass the same guards as a webhook.
 
 mod apprise;
 mod content;

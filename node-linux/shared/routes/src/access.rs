@@ -8,6 +8,10 @@
 //! - `disclosure`: what an answer may show without a proof.
 //! - `outage_page`: the page that a browser gets instead of a server error.
 //! - `base_path`: the links below the path of a reverse proxy.
+//!
+//! The cookie of a login is signed with the token. It is HTTP-only and same-site, and with TLS it is also marked as
+//! secure. Forms carry a signature against cross-site requests. The pages run only their own script, and the user's
+//! browser contacts no shop.
 
 mod base_path;
 pub mod disclosure;

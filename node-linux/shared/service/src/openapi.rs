@@ -2,6 +2,8 @@
 //!
 //! [`Routes`](crate::Routes) pairs each operation with its handler. Schemas and their descriptions are derived from the
 //! types that the handlers read and write. `tests/browser/api.py` fails if a route behaves differently.
+//!
+//! The crate utoipa is not used, because it adds crates to the first build.
 
 use std::ops::RangeInclusive;
 

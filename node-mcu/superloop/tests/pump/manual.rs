@@ -50,7 +50,7 @@ fn the_header_shows_this_loop() {
 fn lifetimes() {
     let table = FAULTS.map(measure).concat();
     println!("{table}");
-    assert!(include_str!("../../../../docs/boards.md").contains(&table), "docs/boards.md has another table");
+    assert!(include_str!("../../../../docs/firmware.md").contains(&table), "docs/firmware.md has another table");
 }
 
 /// Finds the longest turn that does no harm in any seed, in steps of 10 ms.

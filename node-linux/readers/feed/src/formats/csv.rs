@@ -1,4 +1,11 @@
 //! Reads CSV and similar text, with semicolons, tabs, commas or vertical bars between the cells.
+//!
+//! The csv crate is not used, because it cannot go back to the line after a stray quotation mark.
+//!
+//! A row with more cells than the headings is bad, unless all rows end with a separator.
+//!
+//! The setting `encoding` decides how a text is read, else its byte order mark or declaration, else the guess of
+//! chardetng.
 
 mod joined_rows;
 mod quotes;

@@ -3,6 +3,13 @@
 //! - `xlsx`, `xls` (with `compound`, `biff`, `code_page`), `ods` (with `ods_styles`), `excel_xml`, `html`: the formats.
 //! - `number`, `number_format`, `rich_text`: from a value and its style to a cell.
 //! - `grid`: from cells to rows.
+//!
+//! The crate calamine is not used, because it holds whole sheets and styles, so that a file of a few kilobytes can take
+//! gigabytes. We also need what is hidden or struck out in every format.
+//!
+//! A price's number format counts: 16.5917, shown as 16.59 €, is 16.59 EUR. Struck-out amounts are left out. Other
+//! cells get the unit of their format, as in CSV: `95%` with the places that it shows, or `2.5 kg`, but no currency.
+//! All tables of a web page are one sheet, but `symphony preview` treats a file that ends in `.html` as a shop's page.
 
 mod biff;
 mod code_page;

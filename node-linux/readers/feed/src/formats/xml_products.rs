@@ -3,6 +3,9 @@
 //! - `outline`, `products`: the paths of a document; which of them are products.
 //! - `columns`: their columns.
 //! - `bmecat`: BMEcat, whose prices need rules of their own.
+//!
+//! Entities from a DTD are neither expanded nor fetched. `bmecat` gives the customer's price, or else the list price,
+//! for the smallest order.
 
 mod bmecat;
 mod columns;

@@ -4,6 +4,17 @@
 //! - Any other address within a subnet of the machine is a single one: /32 or /128. With its prefix, IPv4 would add
 //!   routes, and IPv6 would keep the subnet's route for ever after the machine has left that subnet.
 //! - An IPv4 address is also on `lo` if possible. There it outlasts a reconfiguration of the interface.
+//!
+//! The copy on `lo` is left out with `dev`, and if the interface has `arp_ignore` set, is in a VRF, or is of the type
+//! ipvlan. With `dev`, the machine need not have an address in the subnet. The node then adds a route of metric 65535,
+//! and for IPv4 sets `promote_secondaries`. An IPv6 address is deprecated and has a label of its own. It is the source
+//! of connections only while the machine's own is not usable, as during duplicate address detection.
+//!
+//! A floating IPv4 address leaves the interface with the machine's own. Linux deletes an interface's routes when its
+//! last IPv4 address is removed, and uses its first address as the source of connections. So if a DHCP client replaced
+//! the machine's address, a floating one that stayed, even a /32, would keep the old routes and become the source. If
+//! the next address comes before the floating one has left, as with `ip -batch`, the old routes do stay, and the
+//! floating address is the source until the node has corrected that. `node.floating_only_on_loopback` avoids both.
 
 use std::{io, net::IpAddr};
 

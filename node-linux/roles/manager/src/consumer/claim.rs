@@ -4,6 +4,12 @@
 //! A consumer without a claim is *foreign*, such as a script that looks at the messages. The managers stand by for it, so
 //! nothing is stored. But a manager also lacks its claim for up to 15 s after it has subscribed, or has lost its connection to
 //! the database. So a consumer counts as foreign only after 20 s without a claim.
+//!
+//! A manager's own consumer looks foreign if that manager alone cannot reach the database, and so does the consumer of
+//! a crashed node of RabbitMQ. A foreign consumer that lets messages wait for a minute looks dead, so a manager
+//! consumes beside it, and the fault ends.
+//!
+//! A program that only fetches single messages is no consumer, and is not reported.
 
 use std::{
     convert::Infallible,

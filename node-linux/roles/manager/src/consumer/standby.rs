@@ -6,6 +6,12 @@
 //! RabbitMQ goes on counting the consumers of a crashed node. So consumers are taken for dead if they take no waiting
 //! message for a minute, and no manager [claims](claim) to be one of them. RabbitMQ 4.3 keeps their messages for another minute,
 //! which is added to the wait. Otherwise newer messages would overtake the kept ones.
+//!
+//! All managers need the same prefetch. When a manager fails, RabbitMQ requeues its unacknowledged messages, say 100. A
+//! successor with a prefetch of 10 takes only the first 10. If it fails too, RabbitMQ requeues these behind the other
+//! 90, and the order is lost.
+//!
+//! A heartbeat of at most 20 s lets RabbitMQ close a lost connection before another manager takes over.
 
 use std::{mem::discriminant, time::Duration};
 

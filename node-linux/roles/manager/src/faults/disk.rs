@@ -6,6 +6,8 @@
 //! The fault begins when the free space falls below the *limit*, and ends when it is a quarter above that. The limit is
 //! `manager.disk_free_min`. By default it is a fifth of the disk, between 400 MB and 4 GB, but at most half of the
 //! disk. So on a disk of 10 GB, the fault begins below 2 GB, and ends at 2.5 GB.
+//!
+//! Disks that were copied from one image count as one, so a second full one gets no notice of its own.
 
 use std::{
     path::{Path, PathBuf},

@@ -1,4 +1,12 @@
 //! Finds the items of a page, and gives them ids and titles.
+//!
+//! An item's id is a hash of site and key, and never changes. Its time is that of its request, so that a frozen scraper
+//! cannot publish an old state as the latest. Sources and doubts travel in fields, so that queue, API and database need
+//! no format for them.
+//!
+//! A variant is an item if it has an identifier and a price. A product in several languages is one item if its pages
+//! name each other with `hreflang`. A product that moves to another URL keeps its history if its GTIN, its SKU or a
+//! redirect identifies it.
 
 use symphony_extract::{html::Unreadable, locale::Locale, text::TEXT_MAX};
 use symphony_model::{item::Item, page_url::without_tracking};

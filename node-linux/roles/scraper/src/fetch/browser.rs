@@ -14,6 +14,8 @@
 //! | to the shop, but not sent: a `PUT`, or one that robots.txt excludes | the same |
 //! | refused, but about the visitor, such as `/cart.js` | none: see `side_requests` |
 //! | to another host: no response | the run warns |
+//!
+//! Each page gets an empty profile. The installed browser opens no port, and does not get the scraper's environment.
 
 mod devtools;
 mod integrity;

@@ -1,4 +1,7 @@
 //! Limits the rate of requests to a site.
+//!
+//! This is our own code, because requests must also wait for the pauses that a site asks for, and for the scraper's
+//! lease.
 
 use std::{
     fmt,

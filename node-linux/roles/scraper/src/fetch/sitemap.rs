@@ -1,4 +1,6 @@
 //! Reads sitemaps and their indexes (sitemaps.org): XML or plain text, also compressed.
+//!
+//! This is our own code on quick-xml, because a stranger's sitemap needs limits for its size, entries and depth.
 
 use std::io::{self, BufRead, BufReader, Read};
 

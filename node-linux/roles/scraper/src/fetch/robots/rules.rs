@@ -1,6 +1,8 @@
 //! The rules of a robots.txt file and how they match a URL (RFC 9309, 2.2).
 //!
 //! Every line is accepted: no rule fails to compile, and none is skipped because of its bytes.
+//!
+//! The crate `texting_robots` allows everything if one rule does not compile, and skips rules that are not UTF-8.
 
 use std::time::Duration;
 
