@@ -2,7 +2,7 @@
 //!
 //! The fence is one row, with the token of the leader that may write. A transaction begins by locking that row, and ends
 //! at once if the row has another token. Triggers of the schema refuse every change of data in a transaction without the
-//! current token, so code that skips [`Write::begin`] cannot write either.
+//! current token, so code that skips `Write::begin` cannot write either.
 
 use std::sync::Arc;
 
@@ -10,6 +10,7 @@ use futures_util::future::BoxFuture;
 use serde::Deserialize;
 use symphony_adapters::sql::DatabaseError;
 use symphony_model::records::{Leader, Token};
+use tokio::time::{Instant, sleep};
 
 use crate::{
     confirmed::{AddedChanges, ConfirmedChanges},
@@ -91,6 +92,13 @@ impl Write {
     pub async fn commit(self) -> Result<(), DatabaseError> {
         let statement = self.session.dialect.commit;
         self.end(statement).await
+    }
+
+    /// Commits one step of a long job, and pauses for as long as it took, to let other writes in.
+    pub(crate) async fn commit_and_pause(self, begun: Instant) -> Result<(), DatabaseError> {
+        self.commit().await?;
+        sleep(begun.elapsed()).await;
+        Ok(())
     }
 
     /// Commits a long transaction that has given itself more of the database's memory, with the statement

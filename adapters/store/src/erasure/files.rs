@@ -94,7 +94,7 @@ pub(super) async fn erase(steps: &Steps<'_>, is_list: IsList<'_>) -> Result<(), 
         let now_ms = write.now_ms;
         barriers::raise(&mut write, [key.clone()], now_ms, &key).await?;
     }
-    steps.commit(write, begun).await?;
+    write.commit_and_pause(begun).await?;
 
     for file in find(steps.store, steps.job, is_list).await? {
         // A list must not be left half stored, and its other rows must not be lost.
@@ -107,7 +107,7 @@ pub(super) async fn erase(steps: &Steps<'_>, is_list: IsList<'_>) -> Result<(), 
 
         let (mut write, begun) = steps.begin().await?;
         erase_file(&mut write, &file).await?;
-        steps.commit(write, begun).await?;
+        write.commit_and_pause(begun).await?;
     }
     Ok(())
 }

@@ -120,7 +120,7 @@ async fn erase_some_of_site(steps: &Steps<'_>, names: &[String]) -> Result<bool,
     for name in names {
         count += erase_changes(&mut write, CHANGES_OF_SITE, name).await?;
     }
-    steps.commit(write, begun).await.map(|()| count > 0)
+    write.commit_and_pause(begun).await.map(|()| count > 0)
 }
 
 /// The transaction that finds the last changes and messages also deletes the items, so none can be added in between.
@@ -136,7 +136,7 @@ async fn erase_items(steps: &Steps<'_>, ids: &[String]) -> Result<(), DatabaseEr
             }
             write.session.run(update::REGROUP, &[]).await?;
         }
-        steps.commit(write, begun).await?;
+        write.commit_and_pause(begun).await?;
         if is_last {
             return Ok(());
         }

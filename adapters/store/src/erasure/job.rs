@@ -10,7 +10,7 @@ use symphony_model::{
     erasure::{ErasureCounts, Target},
     records::Token,
 };
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::barriers::{self, ALWAYS, Key};
 use super::{files, items, letters, mails, remains};
@@ -195,20 +195,13 @@ impl Steps<'_> {
         Ok((write, Instant::now()))
     }
 
-    /// Commits, and pauses for as long as the transaction took, to let other writes in.
-    pub(super) async fn commit(&self, write: Write, begun: Instant) -> Result<(), DatabaseError> {
-        write.commit().await?;
-        sleep(begun.elapsed()).await;
-        Ok(())
-    }
-
     /// Runs a statement with one parameter until it changes no row.
     pub(super) async fn repeat(&self, statement: &'static str, parameter: &str) -> Result<(), DatabaseError> {
         loop {
             let mut write = self.store.write(self.token).await?;
             let begun = Instant::now();
             let changed = write.session.run(statement, &[&parameter]).await?.changed();
-            self.commit(write, begun).await?;
+            write.commit_and_pause(begun).await?;
             if changed == 0 {
                 return Ok(());
             }

@@ -35,7 +35,7 @@ pub(super) async fn erase(steps: &Steps<'_>) -> Result<(), DatabaseError> {
         let mut ids: Vec<String> = write.session.run(DELETE, &[&value::keys(numbers.iter())?]).await?.column()?;
         ids.retain(|id| !id.is_empty());
         steps.job.bar_messages(&mut write, &ids).await?;
-        steps.commit(write, begun).await?;
+        write.commit_and_pause(begun).await?;
     }
     Ok(())
 }

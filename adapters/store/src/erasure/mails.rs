@@ -60,14 +60,14 @@ pub(super) async fn erase(steps: &Steps<'_>) -> Result<(), DatabaseError> {
     for ids in find_unsent(steps.store, steps.job).await?.chunks(STEP_MAILS) {
         let (mut write, begun) = steps.begin().await?;
         write.session.run(DELETE, &[&value::keys(ids.iter())?]).await?;
-        steps.commit(write, begun).await?;
+        write.commit_and_pause(begun).await?;
     }
 
     let mut after = Some(0);
     while let Some(id) = after {
         let (mut write, begun) = steps.begin().await?;
         after = write.session.run(BLANK, &[&id, &ERASED]).await?.column::<i64>()?.into_iter().max();
-        steps.commit(write, begun).await?;
+        write.commit_and_pause(begun).await?;
     }
     Ok(())
 }

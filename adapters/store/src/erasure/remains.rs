@@ -57,7 +57,7 @@ pub(super) async fn erase(steps: &Steps<'_>) -> Result<(), DatabaseError> {
         blank_last_list(&mut write, name, job.target.name()).await?;
     }
     muted_limits::forget_examples(&mut write).await?;
-    steps.commit(write, begun).await
+    write.commit_and_pause(begun).await
 }
 
 async fn blank_findings(write: &mut Write, site: &str) -> Result<(), DatabaseError> {

@@ -27,7 +27,7 @@ const LIKE_INTEGERS: Range<f64> = 1e16..2e19;
 #[derive(Default)]
 pub struct Values(pub(crate) AnyArguments);
 
-/// A value that a statement can take. Text is made [storable](text), and a number must fit into `BIGINT`.
+/// A value that a statement can take. Text is made storable, and a number must fit into `BIGINT`.
 pub trait Parameter: Sync {
     /// Adds the value as the next parameter.
     fn add_to(&self, values: &mut Values) -> Result<(), DatabaseError>;
@@ -135,7 +135,7 @@ pub(crate) fn rows<T: Serialize>(rows: &[T]) -> Result<String, DatabaseError> {
     jsonb(&value)
 }
 
-/// Returns keys as [`rows`], each with its key in `value ->> 0`.
+/// Returns keys as `rows`, each with its key in `value ->> 0`.
 pub fn keys<T: Serialize>(keys: impl Iterator<Item = T>) -> Result<String, DatabaseError> {
     rows(&keys.map(|key| [key]).collect::<Vec<_>>())
 }

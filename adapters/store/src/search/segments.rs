@@ -28,7 +28,7 @@ use std::time::Duration;
 use serde::Deserialize;
 use symphony_adapters::{sql::DatabaseError, task};
 use symphony_model::records::Token;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use crate::changes::history;
 use crate::query::session::Session;
@@ -297,9 +297,8 @@ async fn build(store: &Store, token: &Token, source: Source<'_>) -> Result<(), D
     let documents = write.session.run_composed(select, range).await?.all()?;
     insert(&mut write, documents).await?;
 
-    write.finish(NOTE_END, &[]).await?;
-    sleep(begun.elapsed()).await;
-    Ok(())
+    write.session.run(NOTE_END, &[]).await?;
+    write.commit_and_pause(begun).await
 }
 
 /// Returns the segments before a group; none if one of the group was dropped or replaced meanwhile.
@@ -336,8 +335,7 @@ async fn delete_dropped(store: &Store, token: &Token) -> Result<(), DatabaseErro
             let addresses = postings::addresses(number);
             write.session.run(DELETE_PARTS, &[&addresses.start, &addresses.end]).await?;
         }
-        write.commit().await?;
-        sleep(begun.elapsed()).await;
+        write.commit_and_pause(begun).await?;
     }
     Ok(())
 }

@@ -2,10 +2,11 @@
 //!
 //! 1. `begin` reads the site's state, which `baseline` compares with the database.
 //! 2. `scrape` crawls the site, and publishes what differs.
-//! 3. `finish` writes the state and the report.
-//! 4. `report_end` sends the result on the way that `route` has chosen. `next_run` adds when the site is due again.
+//! 3. `finish` writes the state and the report. `route` then chooses the way of the result, and `baseline` hands the
+//!    run's notes to the leader, for the next scraper of the site.
+//! 4. `report_end` sends the result on that way. `next_run` adds when the site is due again.
 //!
-//! `job` has what the schedule gives to a run.
+//! `job` has what the schedule gives to a run. If that says what the run should find, it is a *checked run*.
 //!
 //! A run compares with the database, because the scraper's folder can be lost or outdated. The start of a run, its gone
 //! items and its result are internal messages in the queue of the items. The scraper waits until the start is stored,
@@ -18,9 +19,6 @@
 //! those checks after a crash.
 //!
 //! An item that somebody has deleted by SQL comes back while its site has it.
-//!
-//! A price that falls by more than half is fetched a second time, and the second response counts. For an item to be
-//! gone, its page must be missing or show other products. With selectors, it is enough that the item has left its list.
 
 mod baseline;
 mod begin;

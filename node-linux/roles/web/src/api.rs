@@ -1,6 +1,6 @@
 //! The HTTP API for programs: `/v1`, with a file for each subject.
 //!
-//! Each file declares its routes. The table in [`groups`] collects them for the router, for the OpenAPI document, and
+//! Each file declares its routes. The table in `groups` collects them for the router, for the OpenAPI document, and
 //! for the managers that forward them.
 
 pub mod authority;

@@ -52,7 +52,7 @@ pub(crate) fn describe(
     columns.iter().filter_map(|column| source(layout, &rows, column, price)).collect()
 }
 
-/// Returns none for a column that is not about prices.
+/// Describes the column `other`, which may also be the price itself. Returns none if it is not about prices.
 fn source(layout: &Layout, rows: &[&Row], other: &Evidence, price: &Evidence) -> Option<PriceSource> {
     let standing = standing::decide(other, price)?;
     let name = layout.headings.setting(other.column);

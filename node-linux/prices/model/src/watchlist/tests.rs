@@ -19,7 +19,7 @@ use symphony_model::{
 };
 
 use super::*;
-use crate::identity;
+use crate::{alerts::PriceObserver, identity};
 
 const DAY_MS: i64 = 86_400_000;
 
@@ -504,6 +504,7 @@ fn a_percentage_is_decided_with_the_change_and_only_for_the_chosen_variant() {
 
         let rules = Rules::from_iter([coat.rule]);
         let mut update = Update::new(Vec::new(), &[], &rules, 0, DAY_MS);
+        update.observer = Box::new(PriceObserver::default());
         for item in [coats("€100", 1), coats("€70", 2)].concat() {
             update.apply(item, MessageKind::New);
         }

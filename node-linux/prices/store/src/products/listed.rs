@@ -14,7 +14,7 @@ const OFFER_MAX: Weight = Weight { bytes: 8 * 1024, values: 200 };
 
 impl PriceStore<'_> {
     /// Returns the items with these ids, in their order. A heavy item keeps only its price and its GTIN.
-    pub async fn listed_offers(self, ids: &[String]) -> Result<Vec<ListedItem>, DatabaseError> {
+    pub(crate) async fn listed_offers(self, ids: &[String]) -> Result<Vec<ListedItem>, DatabaseError> {
         self.listed_with_ids(ids, OFFER_MAX, keep_price_and_gtin).await
     }
 }

@@ -23,6 +23,7 @@ pub enum NoItem {
         /// The cause and the remedy.
         problem: RowProblem,
         /// Whether the key is empty, damaged or in another column, so that only other cells can tell its item.
+        /// `keyless` then finds that item, which would otherwise count as gone.
         is_key_lost: bool,
     },
 }

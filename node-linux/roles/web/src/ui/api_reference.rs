@@ -31,7 +31,7 @@ fn render(web: &WebState) -> Markup {
                     `Authorization: Bearer TOKEN`. Errors are problem details (RFC 9457), with the reason in `detail`. \
                     Times that end in `_at_ms` are milliseconds since the Unix epoch."))
         }
-        (Reference(api::document(&web)).section("web"))
+        (Reference(api::document(web)).section("web"))
         (Reference(&manager).section("manager"))
     }
 }
