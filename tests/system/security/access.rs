@@ -21,8 +21,11 @@ use crate::PROGRAM;
 
 const METRICS_TOKEN: &str = "token-for-the-metrics";
 const HEALTH_CHECKS: [&str; 5] = ["/healthz", "/readyz", "/leader", "/leader/events", "/follower"];
-/// The source that lists the pages.
-const PAGES: &str = include_str!("../../../node-linux/roles/web/src/ui.rs");
+/// The sources that list the pages.
+const PAGES: &str = concat!(
+    include_str!("../../../node-linux/roles/web/src/ui.rs"),
+    include_str!("../../../node-linux/prices/web/src/ui.rs")
+);
 
 type Route = (Method, String);
 
