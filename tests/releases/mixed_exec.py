@@ -64,6 +64,10 @@ def a_job_never_overlaps_during_an_upgrade(old, new, folder):
         for node in NODES:
             nodes.start(node, old)
         nodes.move_job(1)
+        # The release founds a cluster with a majority, where today's rules wait for all members. So node 3 begins its
+        # recording anew, or its replay would depend on whether it has campaigned first.
+        nodes.stop(3)
+        nodes.start(3, old)
         # Each is upgraded while it has the job. Then the job moves from old to new, from new to new, and back.
         for upgraded, moves in ((1, (2, 1, 2)), (2, (3, 2, 1, 3))):
             nodes.stop(upgraded)
