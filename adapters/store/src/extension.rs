@@ -16,7 +16,7 @@ use crate::write::Write;
 
 /// An application's part in the transactions of the store. [`Store::with_extension`](crate::Store::with_extension) adds one.
 ///
-/// A batch meets the methods in their order here. An error of one rolls the whole batch back. The defaults do nothing.
+/// A batch meets the first four methods in their order here. An error rolls its transaction back. The defaults do nothing.
 #[async_trait]
 pub trait Extension: Any + Send + Sync {
     /// Returns the observer of an update.
@@ -50,13 +50,41 @@ pub trait Extension: Any + Send + Sync {
         Ok(())
     }
 
-    /// Reads the health of a managed site from the `summary` that the application has stored for it.
+    /// Lets the application's rows follow a site or an item, in the transaction that changes it.
+    async fn follow(&self, _write: &mut Write, _event: SourceEvent<'_>) -> Result<(), DatabaseError> {
+        Ok(())
+    }
+
+    /// Returns a table or subquery with a row for each managed site: its `name`, its `summary`, and `has_problem` as 0 or 1.
+    fn managed_sites(&self) -> &'static str {
+        "(SELECT '' AS name, '' AS summary, 0 AS has_problem WHERE 1 = 0)"
+    }
+
+    /// Reads the health of a managed site from its `summary`.
     fn checks(&self, _summary: &str) -> Result<Option<SiteChecks>, DatabaseError> {
         Ok(None)
     }
 
     /// Drops what the application keeps in memory, because a large file needs the room.
     fn free_memory(&self) {}
+}
+
+/// What has happened to a site or a feed, or to some of its items.
+#[derive(Clone, Copy, Debug)]
+pub enum SourceEvent<'a> {
+    /// It has got another name.
+    Renamed {
+        /// The old name.
+        from: &'a str,
+        /// The new name.
+        to: &'a str,
+    },
+    /// The source with this name is removed. It may be added again.
+    Removed(&'a str),
+    /// Some or all items of the source with this name are erased, so nothing may repeat their values.
+    Erased(&'a str),
+    /// The items with these [`keys`](crate::query::value::keys) no longer exist.
+    ItemsErased(&'a str),
 }
 
 /// The indexed columns by which an application finds the items that stand for one thing.

@@ -108,7 +108,6 @@ mod definitions {
 pub mod sites {
     pub mod health;
     pub(crate) mod listed;
-    pub(crate) mod managed;
     mod overview;
     pub mod runs;
     pub(crate) mod summary;
@@ -240,7 +239,7 @@ pub use self::{
     deferred::Deferred,
     definitions::latest::{DefinitionHead, Revised},
     erasure::job::{ErasureJob, IsList},
-    extension::{Extension, ItemCodes, NoExtension},
+    extension::{Extension, ItemCodes, NoExtension, SourceEvent},
     fence::{
         admission::{Owner, OwnerCheck},
         ownership::{Identity, Ownership},

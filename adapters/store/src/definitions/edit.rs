@@ -13,9 +13,9 @@ use symphony_model::{
 
 use crate::changes::history;
 use crate::definitions::rows::{self, Row};
+use crate::extension::SourceEvent;
 use crate::lists::removed_feed;
 use crate::query::value;
-use crate::sites::managed;
 use crate::store::Store;
 use crate::write::Write;
 
@@ -93,7 +93,7 @@ impl Store {
         decide: impl FnOnce(&mut Catalog) -> Result<T, Refusal>,
     ) -> Result<Result<T, Refusal>, DatabaseError> {
         let mut write = self.write(token).await?;
-        // A new name must not part a product's site from its rule, so the catalog needs both.
+        // A new name must not part a managed site from its rule, so the catalog needs both.
         let named = rows::with_keys(&mut write.session, &keys).await?;
         keys.extend(named.iter().flat_map(|row| row.body.partner_keys()));
         let (before, mut catalog) = read(&mut write, &keys, names).await?;
@@ -142,17 +142,17 @@ async fn save(write: &mut Write, before: &[Row], catalog: &Catalog) -> Result<()
     rows::save(write, &changed).await?;
     for (row, new) in changed.into_iter().filter(|(_, new)| new.kind.has_items()) {
         if let Some(old) = row.map(|row| &row.body).filter(|old| old.name != new.name) {
-            for statement in RENAME.into_iter().chain(managed::RENAME) {
+            for statement in RENAME {
                 write.session.run(statement, &[&old.name, &new.name]).await?;
             }
+            write.announce(SourceEvent::Renamed { from: &old.name, to: &new.name }).await?;
         }
         if new.state == State::Removed && row.is_none_or(|row| row.body.state != State::Removed) {
             if new.kind == Kind::Feed {
                 removed_feed::mark_lists(write, &new.name).await?;
             }
-            for statement in [HURRY_SUMMARY, managed::REMOVE] {
-                write.session.run(statement, &[&new.name]).await?;
-            }
+            write.session.run(HURRY_SUMMARY, &[&new.name]).await?;
+            write.announce(SourceEvent::Removed(&new.name)).await?;
         }
     }
     if !catalog.overruled.is_empty() {

@@ -5,6 +5,7 @@ use symphony_adapters::sql::DatabaseError;
 use symphony_model::erasure::{ErasureCounts, Target};
 
 use super::job::{ErasureJob, Steps};
+use crate::extension::SourceEvent;
 use crate::items::update;
 use crate::query::value;
 use crate::search::segments;
@@ -57,10 +58,9 @@ const MESSAGES: &str = "
         WHERE item_id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb))) LIMIT 2000)
     RETURNING message_id, COALESCE(scraped_at_ms, 0) AS scraped_at_ms, stored_at_ms";
 
-const ITEMS: [&str; 3] = [
+const ITEMS: [&str; 2] = [
     "DELETE FROM items WHERE id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))",
     "DELETE FROM watches WHERE item_id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))",
-    "DELETE FROM matches WHERE item_id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))",
 ];
 
 #[derive(Deserialize)]
@@ -134,6 +134,7 @@ async fn erase_items(steps: &Steps<'_>, ids: &[String]) -> Result<(), DatabaseEr
             for statement in ITEMS {
                 write.session.run(statement, &[&keys]).await?;
             }
+            write.announce(SourceEvent::ItemsErased(&keys)).await?;
             write.session.run(update::REGROUP, &[]).await?;
         }
         write.commit_and_pause(begun).await?;

@@ -5,10 +5,10 @@ use symphony_model::lists::LastList;
 use symphony_model::{erasure::Target, run::RunResult};
 
 use super::job::Steps;
+use crate::extension::SourceEvent;
 use crate::lists::last;
 use crate::notices::muted_limits;
 use crate::query::value;
-use crate::sites::managed;
 use crate::write::Write;
 
 /// The text of a finding that may have quoted an erased item.
@@ -50,9 +50,7 @@ pub(super) async fn erase(steps: &Steps<'_>) -> Result<(), DatabaseError> {
 
     let (mut write, begun) = steps.begin().await?;
     for name in &job.sources {
-        for statement in managed::ERASE {
-            write.session.run(statement, &[name]).await?;
-        }
+        write.announce(SourceEvent::Erased(name)).await?;
         blank_findings(&mut write, name).await?;
         blank_last_list(&mut write, name, job.target.name()).await?;
     }

@@ -14,11 +14,6 @@ use crate::query::session::Session;
 use crate::query::value::{self, Values};
 use crate::store::Store;
 
-const SELECT: &str = "
-    SELECT sites.name, started_at_ms, result_started_at_ms, result, summary
-    FROM sites LEFT JOIN tracked_products AS product ON product.name = sites.name
-    WHERE sites.name = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
-
 /// Skips the many sources that certainly have the condition `$2` at the time `$3`. It decides nothing about the others.
 const SUSPECT: &str = "
     AND (condition <> $2 OR overdue_at_ms < $3 OR judged_at_ms <> stored_at_ms OR has_problem = 1
@@ -45,7 +40,8 @@ impl Store {
 
     /// Returns the facts about the sites with the [`value::keys`] `names`.
     pub(super) async fn health_facts(&self, names: &str) -> Result<HashMap<String, HealthFacts>, DatabaseError> {
-        facts_by_name(self.read(SELECT, &[&names]).await?.by_key()?, self.extension())
+        let rows = self.session().await?.run_composed(select(self.extension()), Values::new(&[&names])?).await?;
+        facts_by_name(rows.by_key()?, self.extension())
     }
 }
 
@@ -57,7 +53,17 @@ pub async fn suspects(
     now_ms: i64,
 ) -> Result<HashMap<String, HealthFacts>, DatabaseError> {
     let values = Values::new(&[&names, &(Condition::Works as i64), &now_ms])?;
-    facts_by_name(session.run_composed(format!("{SELECT} {SUSPECT}"), values).await?.by_key()?, extension)
+    facts_by_name(session.run_composed(select(extension) + SUSPECT, values).await?.by_key()?, extension)
+}
+
+/// Returns the statement that reads a [`HealthRow`] for each of the names `$1`.
+fn select(extension: &dyn Extension) -> String {
+    format!(
+        "SELECT sites.name, started_at_ms, result_started_at_ms, result, summary
+        FROM sites LEFT JOIN {} AS managed ON managed.name = sites.name
+        WHERE sites.name = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))",
+        extension.managed_sites()
+    )
 }
 
 fn facts_by_name(

@@ -27,10 +27,11 @@ pub(crate) const WITH_ITEMS: &str = "
     SELECT site FROM names WHERE site IS NOT NULL LIMIT $2";
 
 /// Returns the names of sites and feeds with runs, of defined sites, and the names `$1`, the worst at the time `$2` first.
-/// The ranks are the stored conditions, `$5` for a late site, and `$6` for a product with a problem. A paused site comes last.
+/// The ranks are the stored conditions, `$5` for a late site, and `$6` for one of the `failing` managed sites. A paused
+/// site comes last.
 const WORST_FIRST: &str = "
     SELECT name FROM (
-        SELECT name, CASE WHEN name IN (SELECT name FROM tracked_products WHERE has_problem = 1) THEN $6
+        SELECT name, CASE WHEN name IN (SELECT name FROM failing) THEN $6
             WHEN condition < $5 AND overdue_at_ms < $2 THEN $5 ELSE condition END AS rank FROM sites
         UNION ALL SELECT name, 0 FROM definitions WHERE kind = 'site' AND state IN ('active', 'paused')
         AND NOT EXISTS (SELECT 1 FROM sites WHERE sites.name = definitions.name)
@@ -81,8 +82,11 @@ impl Store {
         let others = value::keys(others.iter())?;
         let late = Condition::Overdue as i64;
         let failing = Condition::Broken as i64;
-        let names: Vec<String> =
-            self.read(WORST_FIRST, &[&others, &now_ms, &limit, &skipped, &late, &failing]).await?.column()?;
+        let managed = self.extension().managed_sites();
+        let statement =
+            format!("WITH failing AS (SELECT name FROM {managed} AS managed WHERE has_problem = 1) {WORST_FIRST}");
+        let values = value::Values::new(&[&others, &now_ms, &limit, &skipped, &late, &failing])?;
+        let names: Vec<String> = self.session().await?.run_composed(statement, values).await?.column()?;
         let names: Vec<_> = names.iter().map(String::as_str).collect();
         let catalog = self.catalog(Kind::Site, &names).await?;
         let definition = |name: &&str| {

@@ -16,11 +16,11 @@ use symphony_prices_model::{
     matching::mpn,
     watchlist::ProductSummary,
 };
-use symphony_store::{DatabaseError, Extension, ItemCodes, query::row, write::Write};
+use symphony_store::{DatabaseError, Extension, ItemCodes, SourceEvent, query::row, write::Write};
 use tokio::sync::Mutex;
 
 use crate::{
-    alerts,
+    alerts, follow,
     products::{comparison::CachedOffers, matching},
 };
 
@@ -61,6 +61,14 @@ impl Extension for PriceExtension {
         rank_and_defer(alerts, changes, rules);
         alerts::drop_other_variants(write, alerts, changes).await?;
         alerts::drop_repeats(write, alerts, changes).await
+    }
+
+    async fn follow(&self, write: &mut Write, event: SourceEvent<'_>) -> Result<(), DatabaseError> {
+        follow::follow(write, event).await
+    }
+
+    fn managed_sites(&self) -> &'static str {
+        "tracked_products"
     }
 
     fn checks(&self, summary: &str) -> Result<Option<SiteChecks>, DatabaseError> {
