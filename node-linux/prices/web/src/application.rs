@@ -81,6 +81,14 @@ impl Application for PriceTracker {
         ui::console_routes()
     }
 
+    fn style(&self) -> &'static str {
+        concat!(
+            include_str!("../assets/compare.css"),
+            include_str!("../assets/forms.css"),
+            include_str!("../assets/watchlist.css")
+        )
+    }
+
     fn navigation(&self) -> Option<&'static Navigation> {
         Some(&NAVIGATION)
     }

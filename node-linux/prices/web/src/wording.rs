@@ -13,7 +13,7 @@ mod tests;
 pub(crate) mod verdict;
 
 use symphony_model::change::{Change, ChangedValues, ValueChange};
-use symphony_notify::{Line, Phrasing};
+use symphony_notify::{Line, Nouns, Phrasing};
 
 use self::verdict::VerdictsById;
 
@@ -31,6 +31,10 @@ impl Phrasing for PricePhrasing {
 
     fn mentions(&self, values: &ChangedValues, path: &str, field: ValueChange<'_>) -> bool {
         offers::mentions(values, path, field)
+    }
+
+    fn nouns(&self) -> Nouns {
+        Nouns { item: "product", change: "new price" }
     }
 
     fn sort(&self, lines: &mut [Line<'_>]) {

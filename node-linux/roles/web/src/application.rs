@@ -66,6 +66,11 @@ pub trait Application: SiteManager + Any {
         Router::new()
     }
 
+    /// Returns the CSS of its pages. It follows the pipeline's in one style sheet.
+    fn style(&self) -> &'static str {
+        ""
+    }
+
     /// Returns the links to its pages that the pipeline's pages show.
     fn navigation(&self) -> Option<&'static Navigation> {
         None

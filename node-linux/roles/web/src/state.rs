@@ -30,6 +30,7 @@ use crate::{
     problems::{MetNeeds, RecentProblems},
     replicas::Replicas,
     schedule::Scheduler,
+    ui::frame::assets::StyleSheet,
     writes::Writes,
 };
 
@@ -63,6 +64,7 @@ pub struct WebState {
     pub health: Health,
     /// What runs on top of the pipeline.
     pub application: Arc<dyn Application>,
+    pub(crate) style: StyleSheet,
     /// The OpenAPI document of this node, once it was asked for.
     pub(crate) openapi: Arc<OnceLock<serde_json::Value>>,
     pub(crate) manager_openapi: ManagerOpenApi,
@@ -130,6 +132,7 @@ impl WebState {
             leadership,
             bearer,
             health,
+            style: StyleSheet::new(application.style()),
             application,
             openapi: Arc::default(),
             manager_openapi,

@@ -42,7 +42,7 @@ pub use self::{
     list_notices::{describe_list_state, list_page},
     mail::MailAccount,
     notices::{LISTED_MAX, Notices},
-    phrasing::{Phrasing, PlainPhrasing},
+    phrasing::{Nouns, Phrasing, PlainPhrasing},
     text::{describe_pages, encoded, format_money, many, short_line},
 };
 

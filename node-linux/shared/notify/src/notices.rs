@@ -17,7 +17,7 @@ use symphony_model::{
 use symphony_store::{Bundle, RunSummary};
 
 use crate::{
-    Phrasing,
+    Nouns, Phrasing,
     draft::{Draft, Entry, Note},
     escape,
     line::Line,
@@ -72,7 +72,7 @@ impl Notices {
                 let message = Draft { subject, ..draft }.into_message(changes.total());
                 message.to(destination)
             }
-            None => Draft { reason: reason_for_alerts(recipients), ..draft }.into_mail(&recipients.to),
+            None => Draft { reason: self.reason_for_alerts(recipients), ..draft }.into_mail(&recipients.to),
         }
     }
 
@@ -140,21 +140,38 @@ impl Notices {
             ..Entry::default()
         };
         let entries: Vec<_> = items.iter().take(LISTED_MAX).map(entry).collect();
+        let Nouns { item, change } = self.phrasing.nouns();
         let what = match entries.as_slice() {
             [entry] => entry.title.clone(),
-            _ => many(items.len() as u64, "tracked product"),
+            _ => many(items.len() as u64, &format!("tracked {item}")),
         };
         let findings = result.findings.iter().take(3).map(|finding| short_line(&finding.text, FINDING_LEN_MAX));
-        let intro = format!("The rest of {site} works. Until this is repaired, no alert tells of a new price.");
+        let intro = format!("The rest of {site} works. Until this is repaired, no alert tells of a {change}.");
         let draft = Draft {
             subject: format!("{what} can no longer be read ({site})"),
             paragraphs: [intro].into_iter().chain(findings).collect(),
             entries,
             notes: vec![Note { text: String::new(), label: "Sites", url: self.link("/app/sites") }],
-            reason: "Symphony sends this once for a product that has a watch, or whose address you have added."
-                .to_owned(),
+            reason: format!("Symphony sends this once for a {item} that has a watch, or whose address you have added."),
         };
         draft.into_notice()
+    }
+
+    /// Returns the sentence that names the rules behind a mail.
+    pub(crate) fn reason_for_alerts(&self, recipients: &Recipients) -> String {
+        let mut names: Vec<_> = recipients.other_rules.iter().chain([&recipients.rule]).collect();
+        names.sort_unstable_by_key(|name| (name.is_empty(), *name));
+
+        let source = |name: &&String| match name.as_str() {
+            // A watch, and a rule that a managed site owns, have no name.
+            "" => format!("an alert on the {}'s page, where you can change or remove it", self.phrasing.nouns().item),
+            name => format!("the rule \"{name}\""),
+        };
+        let mut sources: Vec<_> = names.iter().take(RULES_MAX).map(source).collect();
+        if names.len() > RULES_MAX {
+            sources.push(many((names.len() - RULES_MAX) as u64, "more rule"));
+        }
+        format!("Symphony sent this because of {}.", sources.join(" and "))
     }
 
     /// Returns a draft that lists up to `listed_max` changes, the most important first. `changes_page` is the path of the
@@ -258,23 +275,6 @@ fn message_title(draft: &Draft, changes: &ChangeSummary) -> String {
         }
         _ => draft.subject.clone(),
     }
-}
-
-/// Returns the sentence that names the rules behind a mail.
-pub(crate) fn reason_for_alerts(recipients: &Recipients) -> String {
-    let mut names: Vec<_> = recipients.other_rules.iter().chain([&recipients.rule]).collect();
-    names.sort_unstable_by_key(|name| (name.is_empty(), *name));
-
-    let source = |name: &&String| match name.as_str() {
-        // A watch, and a rule that a managed site owns, have no name.
-        "" => "an alert on the product's page, where you can change or remove it".to_owned(),
-        name => format!("the rule \"{name}\""),
-    };
-    let mut sources: Vec<_> = names.iter().take(RULES_MAX).map(source).collect();
-    if names.len() > RULES_MAX {
-        sources.push(many((names.len() - RULES_MAX) as u64, "more rule"));
-    }
-    format!("Symphony sent this because of {}.", sources.join(" and "))
 }
 
 fn is_all_new(changes: &ChangeSummary) -> bool {

@@ -31,6 +31,20 @@ pub trait Phrasing: Send + Sync {
     fn remark(&self, _change: &Change) -> Option<String> {
         None
     }
+
+    /// Returns its nouns for the items that people watch.
+    fn nouns(&self) -> Nouns {
+        Nouns { item: "record", change: "change" }
+    }
+}
+
+/// The nouns of notices. Each takes the article "a", and a plural with "s".
+#[derive(Clone, Copy, Debug)]
+pub struct Nouns {
+    /// An item that a person watches.
+    pub item: &'static str,
+    /// What that person waits for.
+    pub change: &'static str,
 }
 
 /// The phrasing of a pipeline without an application.

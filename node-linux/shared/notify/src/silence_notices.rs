@@ -11,7 +11,6 @@ use crate::{
     Notices,
     draft::{Draft, Entry, Note},
     escape,
-    notices::reason_for_alerts,
     text::{encoded, many, short_line},
 };
 
@@ -41,7 +40,7 @@ impl Notices {
         let draft = Draft { subject: subject(all), entries, notes: Vec::from_iter(more), ..Draft::default() };
         match &to.destination {
             Some(destination) => draft.into_message(all.len() as u64).to(destination),
-            None => Draft { reason: reason_for_alerts(&rule.recipients), ..draft }.into_mail(&to.to),
+            None => Draft { reason: self.reason_for_alerts(&rule.recipients), ..draft }.into_mail(&to.to),
         }
     }
 

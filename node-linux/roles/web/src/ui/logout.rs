@@ -30,7 +30,7 @@ pub(super) async fn log_out(
         Session::from_headers(&web.bearer, &headers).filter(|it| web.config.api.private || it.is_revocable)
     {
         let ended = web.database.remove_login(&session.cookie_value()).await;
-        ended.map_err(|error| Page::database_error(&Frame::without_menu(), &error))?;
+        ended.map_err(|error| Page::database_error(&Frame::without_menu(&web.style), &error))?;
     }
     Ok(set_cookie(
         &console,

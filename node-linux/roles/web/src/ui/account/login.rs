@@ -237,7 +237,7 @@ async fn render(console: &Console, next: &str, refusal: Option<&str>) -> Page {
         }
     };
     let frame = match console.web.config.api.private {
-        true => Frame::without_menu(),
+        true => Frame::without_menu(&console.web.style),
         false => console.frames.read(layout::Section::Other).await,
     };
     Page::ok(layout::page(&frame, "Log in", &main))
@@ -266,7 +266,10 @@ fn render_invitation(console: &Console, data: &Invitation, refusal: Option<&Prob
             div.toolbar { button { "Save and log in" } }
         }
     };
-    Page { is_personal: true, ..Page::ok(layout::page(&Frame::without_menu(), "Choose a password", &main)) }
+    Page {
+        is_personal: true,
+        ..Page::ok(layout::page(&Frame::without_menu(&console.web.style), "Choose a password", &main))
+    }
 }
 
 /// Returns the base URL at which the browser has reached this node.

@@ -1,10 +1,12 @@
 //! The frame of every page: HTML head, and a header with the menu and the state of the cluster.
 
+use std::sync::Arc;
+
 use maud::{DOCTYPE, Markup, html};
 use symphony_adapters::direction::is_mark;
 use tokio::time::timeout;
 
-use super::assets::STYLE_URL;
+use super::assets::StyleSheet;
 use crate::{
     WebState,
     application::Navigation,
@@ -80,6 +82,7 @@ pub struct Frame {
     leadership: Option<Leadership>,
     problems: ProblemSummary,
     navigation: Option<&'static Navigation>,
+    style_url: Arc<str>,
     /// Whether the start page is that of the application.
     has_managed: bool,
     /// Whether there are managed sites or items with money. Without them, the pages leave out what needs money.
@@ -103,6 +106,7 @@ impl Frames {
         Frame {
             problems,
             navigation: self.web.application.navigation(),
+            style_url: self.web.style.url.clone(),
             has_managed,
             has_prices: has_managed || section == Section::Application || matches!(prices, Ok(Ok(true))),
             section: Some(if section == Section::Start && !has_managed { Section::Items } else { section }),
@@ -113,12 +117,13 @@ impl Frames {
 
 impl Frame {
     /// Returns a header that tells nothing.
-    pub(crate) fn without_menu() -> Self {
+    pub(crate) fn without_menu(style: &StyleSheet) -> Self {
         Self {
             section: None,
             leadership: None,
             problems: ProblemSummary::default(),
             navigation: None,
+            style_url: style.url.clone(),
             has_managed: false,
             has_prices: false,
         }
@@ -181,7 +186,7 @@ pub(crate) fn page_with_head(frame: &Frame, title: &str, head: &Markup, main: &M
                 meta name="color-scheme" content="light dark";
                 title { (title) " · Symphony" }
                 link rel="icon" type="image/svg+xml" href="/app/icon.svg";
-                link rel="stylesheet" href=(*STYLE_URL);
+                link rel="stylesheet" href=(frame.style_url);
                 // Without `crossorigin`, a browser sends no cookies for it, and a proxy with a login refuses it.
                 link rel="manifest" href="/app/manifest.json" crossorigin="use-credentials";
                 (head)
@@ -287,7 +292,8 @@ mod tests {
         const LINK: Link = Link { path: "/app/other", label: "Other" };
         let navigation = Some(&Navigation { start: "Start", page: LINK, add: LINK });
         for has_managed in [false, true] {
-            let html = menu(&Frame { navigation, has_managed, ..Frame::without_menu() }).into_string();
+            let html =
+                menu(&Frame { navigation, has_managed, ..Frame::without_menu(&StyleSheet::new("")) }).into_string();
             let (main, _more) = html.split_once("<details>").unwrap();
             assert_eq!(main.matches(">Items<").count(), 1, "{html}");
         }
