@@ -65,7 +65,7 @@ pub use self::{
     fractions::FractionLimit,
     http_target::{HttpTarget, Webhook},
     index::{Rules, Scope},
-    money_limit::Limit,
+    money_limit::{Limit, MoneyLimits},
     muted::{LimitSearch, LimitSources, MutedCause, MutedLimit, MutedLimits, MutedSearch},
     need::Need,
     number_limit::NumberLimit,
@@ -114,20 +114,10 @@ pub struct Rule {
     pub events: Vec<Event>,
     /// The time without a sign of life that is reported. See [`silence`].
     pub silent: Option<Duration>,
-
-    // Only the application decides the events of the remaining fields.
-    /// Limit of [`Event::PriceBelow`].
-    pub price_below: Option<Limit>,
-    /// Least fall for [`Event::PriceFell`], in hundredths of a percent.
-    pub price_fell: Option<i64>,
-    /// Limit of [`Event::Target`].
-    pub target: Option<Limit>,
-    /// Least rise for [`Event::PriceRose`], in hundredths of a percent.
-    pub price_rose: Option<i64>,
+    /// The settings of the events about money, which the application decides.
+    pub money: MoneyLimits,
     /// Whether the rule belongs to a site that the application manages.
     pub scope: Scope,
-    /// The site for [`Event::Cheaper`].
-    pub cheaper_than: Option<String>,
 }
 
 /// Who gets the alerts of a rule, or a notice. It also has those settings of the rule that a mail names.
@@ -139,7 +129,7 @@ pub struct Rule {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Recipients {
-    /// Name of the rule; empty for a [`Watch`] and for the alert of a tracked product.
+    /// Name of the rule; empty for a [`Watch`] and for a rule that a managed site owns.
     pub rule: String,
     /// Mail addresses; empty for the usual recipients.
     pub to: Vec<String>,
@@ -155,9 +145,9 @@ pub struct Recipients {
     /// not send those that are still being collected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub digest_s: Option<u64>,
-    /// [`Rule::cheaper_than`], which the alerts name.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub rival: Option<String>,
+    /// [`MoneyLimits::compared_site`], which the alerts name.
+    #[serde(rename = "rival", skip_serializing_if = "Option::is_none")]
+    pub compared_site: Option<String>,
     /// [`Rule::limits`], which the alerts name.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub limits: Vec<NumberLimit>,
@@ -184,11 +174,11 @@ pub enum Event {
     Gone,
     /// One of the chosen fields has changed.
     Changed,
-    /// Another site has become cheaper than the chosen one, for the same product.
+    /// Another site has become cheaper than the chosen one, for the same thing.
     Cheaper,
-    /// The price has come below the [target](Rule::target), or is at a new low below it.
+    /// The price has come below the [target](MoneyLimits::target), or is at a new low below it.
     Target,
-    /// The price has fallen, and is not flapping. For people, a tracked product reports only the falls that make a deal.
+    /// The price has fallen, and is not flapping. The application may leave out small falls.
     AnyFall,
     /// The price has risen by at least the percentage.
     PriceRose,
@@ -244,13 +234,13 @@ impl Recipients {
     pub fn bundled_by(&self) -> Self {
         match self.webhook {
             Some(_) => self.clone(),
-            None => Self { rule: String::new(), rival: None, limits: Vec::new(), ..self.clone() },
+            None => Self { rule: String::new(), compared_site: None, limits: Vec::new(), ..self.clone() },
         }
     }
 
-    /// Adds the name, the limits and the rival of the rule of another alert in the same bundle.
+    /// Adds the name, the limits and the compared site of the rule of another alert in the same bundle.
     pub fn merge(&mut self, other: Self) {
-        self.rival = self.rival.take().or(other.rival);
+        self.compared_site = self.compared_site.take().or(other.compared_site);
         for limit in other.limits {
             if !self.limits.contains(&limit) {
                 self.limits.push(limit);
@@ -334,7 +324,7 @@ impl Rule {
     #[must_use]
     pub fn for_alert(&self) -> Self {
         let mut rule = self.clone();
-        rule.recipients.rival.clone_from(&self.cheaper_than);
+        rule.recipients.compared_site.clone_from(&self.money.compared_site);
         rule.recipients.limits.clone_from(&self.limits);
         if self.is_for_people() {
             rule.recipients.digest_s = Some(self.digest.as_secs()).filter(|seconds| *seconds > 0);

@@ -1,7 +1,7 @@
 //! The history of items: changes with their old and new values.
 //!
 //! - `state` applies a message, and `order` tells the later of two states. `late` inserts late records.
-//! - `fields` finds nested values, and `reading` recognises corrections.
+//! - `fields` finds nested values, `reading` recognises corrections, and `step` is a point of a chart.
 //! - `money` and `money_notes` keep an item's amount of money and its stock beside its fields. Other items have none.
 
 mod fields;
@@ -11,6 +11,7 @@ mod money_notes;
 pub mod order;
 pub mod reading;
 mod state;
+pub mod step;
 pub mod table;
 
 use std::collections::BTreeMap;

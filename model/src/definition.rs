@@ -84,7 +84,7 @@ pub struct Definition {
     /// The earlier names of a site, the latest last.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub former_names: Vec<String>,
-    /// Id of the tracked product's site that owns this rule, once their names no longer tell it.
+    /// Id of the managed site that owns this rule, once their names no longer tell it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owner: Option<String>,
     /// A former name that items or changes may still have.

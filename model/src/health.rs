@@ -1,22 +1,22 @@
 //! Decides whether what is stored about a source is up to date.
 //!
-//! [`SourceHealth`] is the one value. The words of the watchlist, of Compare and of the sites are derived from it.
+//! [`SourceHealth`] is the one value. The words for a managed site, for stored values and for the runs are derived from it.
 
 mod words;
 
 pub use self::words::{Condition, Health, Staleness};
 use crate::run::{RunResult, SiteRuns};
 
-/// Time after which a run that has not begun is late. Clocks differ, and a run may wait for the other sites of its shop.
+/// Time after which a run that has not begun is late. Clocks differ, and a run may wait for the other sites of its host.
 const LATE_AFTER_MS: i64 = 5 * 60_000;
 
 /// Time after which a run that has not ended is late. A scraper that dies during a run reports no end.
 const RUN_TIME_USUAL_MAX_MS: i64 = 24 * 3_600_000;
 
-/// Time after which a product's first check is overdue. An import of 2,000 products from one shop takes an hour.
+/// Time after which the first check of a managed site is overdue. An import of 2,000 pages from one host takes an hour.
 const FIRST_CHECK_MS: i64 = 2 * 3_600_000;
 
-/// The health of a site, a feed, a tracked product, or one of their pages.
+/// The health of a site, a feed, or one of their pages.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SourceHealth {
     coverage: Coverage,
@@ -36,7 +36,7 @@ enum Coverage {
     Nothing,
     /// The source cannot be read as it is configured.
     Broken,
-    /// The shop no longer has the tracked product.
+    /// The page of a managed site no longer has its item.
     Gone,
 }
 
@@ -44,7 +44,7 @@ enum Coverage {
 enum Delay {
     #[default]
     OnTime,
-    /// A run should have begun or ended. That concerns the operator, but the prices still count.
+    /// A run should have begun or ended. That concerns the operator, but the values still count.
     Late,
     /// There was no run for two intervals.
     Overdue,
@@ -59,11 +59,11 @@ pub struct HealthFacts {
     pub result_started_at_ms: Option<i64>,
     /// The result of the latest run that has ended.
     pub result: Option<RunResult>,
-    /// What the checks have found, if the source is or was a tracked product.
+    /// What the checks have found, if the source is or was a managed site.
     pub checks: Option<SiteChecks>,
 }
 
-/// What the checks of a tracked product say about its health.
+/// What the checks of a managed site say about its health.
 #[derive(Clone, Copy, Debug)]
 pub struct SiteChecks {
     /// How the latest check has ended.
@@ -72,16 +72,16 @@ pub struct SiteChecks {
     pub every_ms: Option<i64>,
 }
 
-/// How the latest check of a tracked product has ended.
+/// How the latest check of a managed site has ended.
 #[derive(Clone, Copy, Debug)]
 pub enum CheckOutcome {
-    /// No check has found an offer, and none has failed.
+    /// No check has found the item, and none has failed.
     Unchecked,
-    /// It has found an offer.
+    /// It has found the item.
     Found,
     /// It has failed.
     Failed,
-    /// The shop no longer has the product.
+    /// The page no longer has the item.
     Gone,
 }
 
@@ -89,16 +89,16 @@ impl HealthFacts {
     /// Returns the health of the source, unless it is [paused](SourceHealth::paused_if).
     pub fn health(&self, now_ms: i64) -> SourceHealth {
         let by_runs = SourceHealth::from_runs(self.running_since_ms(), self.result.as_ref(), now_ms);
-        // The checks outlive a product whose site has got a second URL.
-        let is_product = self.result.as_ref().is_some_and(|result| result.product.is_some());
-        let Some(checks) = self.checks.filter(|_| is_product) else { return by_runs };
+        // The checks are still stored after a site has got a second URL, and is no longer managed.
+        let is_check = self.result.as_ref().is_some_and(|result| result.check.is_some());
+        let Some(checks) = self.checks.filter(|_| is_check) else { return by_runs };
 
-        let product = SourceHealth::from_product(checks, self.result_started_at_ms, self.started_at_ms, now_ms);
-        // The product decides whether its price counts. So the run's health is capped at `Part` and `Late`, which
-        // concern the operator, but leave the price valid.
+        let by_checks = SourceHealth::from_checks(checks, self.result_started_at_ms, self.started_at_ms, now_ms);
+        // The checks decide whether the values count. So the run's health is capped at `Part` and `Late`, which
+        // concern the operator, but leave the values valid.
         SourceHealth {
-            coverage: product.coverage.max(by_runs.coverage.min(Coverage::Part)),
-            delay: product.delay.max(by_runs.delay.min(Delay::Late)),
+            coverage: by_checks.coverage.max(by_runs.coverage.min(Coverage::Part)),
+            delay: by_checks.delay.max(by_runs.delay.min(Delay::Late)),
             is_paused: false,
         }
     }
@@ -115,7 +115,7 @@ impl SourceHealth {
     pub fn after(run: Option<&RunResult>) -> Self {
         let coverage = match run {
             None => Coverage::NoRun,
-            Some(run) if run.is_broken() || run.product_failure().is_some() => Coverage::Broken,
+            Some(run) if run.is_broken() || run.check_failure().is_some() => Coverage::Broken,
             Some(run) if run.errors > 0 && run.items_seen == 0 => Coverage::Nothing,
             Some(run) if !run.complete || run.errors > 0 || !run.unread_pages.is_empty() => Coverage::Part,
             Some(_) => Coverage::All,
@@ -134,8 +134,8 @@ impl SourceHealth {
         Self { delay, ..Self::after(last_run) }
     }
 
-    /// Returns the health of a tracked product. Before its first check, the time counts from `wanted_at_ms`.
-    pub fn from_product(checks: SiteChecks, last_check_at_ms: Option<i64>, wanted_at_ms: i64, now_ms: i64) -> Self {
+    /// Returns the health of a managed site. Before its first check, the time counts from `wanted_at_ms`.
+    pub fn from_checks(checks: SiteChecks, last_check_at_ms: Option<i64>, wanted_at_ms: i64, now_ms: i64) -> Self {
         let coverage = match checks.outcome {
             CheckOutcome::Unchecked => Coverage::NoRun,
             CheckOutcome::Found => Coverage::All,
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn a_late_site_is_overdue_for_its_operator_before_its_offers_are() {
+    fn a_late_site_is_overdue_for_its_operator_before_its_values_are() {
         let run = RunResult { complete: true, next_at_ms: Some(HOUR_MS), ..RunResult::default() };
         for (now_ms, condition, staleness) in [
             (HOUR_MS + LATE_AFTER_MS, Condition::Works, None),

@@ -10,7 +10,7 @@
 //! - `number`: which number a text or a cell of a table means.
 //! - `definition`: how requests and files change sites, feeds and rules.
 //! - `schedule`, `run`: when a site is due, which scraper reads it, and what a message about a run means.
-//! - `health`: whether a site, a feed or a product is up to date.
+//! - `health`: whether a site or a feed is up to date.
 //! - `notice`: when a problem causes a notice, who gets it, and its key in the outbox.
 //! - `clock`: whether the wall clock has stepped.
 //!

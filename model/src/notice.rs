@@ -6,7 +6,7 @@
 //! | kind | remembered in |
 //! |---|---|
 //! | outage | the application's record of it, for each receiver |
-//! | currency, question | the product |
+//! | currency, question | the application's row for the site |
 //! | site, unread items | the site's previous run |
 //! | link | its count of failures |
 //! | overdue, muted limits | a preference |
@@ -27,11 +27,11 @@ pub use self::{
 /// The kind of a problem.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NoticeKind {
-    /// Tracked products cannot be read, at one shop or at all.
+    /// Managed sites cannot be read, at one host or at all.
     Outage,
-    /// A product's price has another currency than its target.
+    /// The amount of a managed site has another currency than its target.
     Currency,
-    /// A product's page shows a sale, or another product.
+    /// The application has a question about what a managed site shows.
     Question,
     /// A site is broken.
     Site,
@@ -39,7 +39,7 @@ pub enum NoticeKind {
     UnreadItems,
     /// The link of a feed keeps failing.
     Link,
-    /// The checks of tracked products have stopped.
+    /// The checks of managed sites have stopped.
     Overdue,
     /// A list is set aside, or is stored with faults.
     List,
@@ -61,7 +61,7 @@ pub struct Policy {
 pub enum Audience {
     /// One recipient. For the usual recipients, that includes the channels that take problems.
     Recipient,
-    /// The usual recipients, and everybody who waits for the alerts of the product.
+    /// The usual recipients, and everybody who waits for the alerts of the site.
     Watchers,
     /// The same as [`Audience::Watchers`], and the channels that take only alerts.
     WatchersAndAlertChannels,

@@ -1,8 +1,5 @@
 //! Comparing, showing and reading prices. Prices in different currencies are never compared.
 
-mod step;
-
-pub use self::step::{PriceStep, StepKind};
 use std::{cmp::Ordering, fmt, str::FromStr};
 
 use crate::{item::Money, text::with_separators};

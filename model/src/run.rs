@@ -2,12 +2,12 @@
 //!
 //! They travel in the queue of the items. Times are by the scraper's clock, in milliseconds since the Unix epoch.
 
-pub mod product;
+pub mod check;
 mod site;
 
 use serde::{Deserialize, Serialize};
 
-use self::product::{Failure, ProblemCause, ProductResult};
+use self::check::{CheckResult, Failure, ProblemCause};
 pub use self::site::SiteRuns;
 
 /// A message about a run, and the body of `POST /v1/runs`. Repeating it changes nothing.
@@ -83,8 +83,8 @@ pub struct RunResult {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unread_pages: Vec<UnreadPage>,
     /// What was at the address of a tracked product.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub product: Option<ProductResult>,
+    #[serde(rename = "product", skip_serializing_if = "Option::is_none")]
+    pub check: Option<CheckResult>,
 }
 
 /// An item whose page has failed, or no longer shows it.
@@ -106,11 +106,11 @@ pub struct UnreadPage {
 }
 
 impl RunResult {
-    /// Returns why the run has not read its tracked product. Stored results of release 0.2.1, and runs that could not start, have
+    /// Returns why the check of a managed site has failed. Stored results of release 0.2.1, and runs that could not start, have
     /// only findings.
-    pub fn product_failure(&self) -> Option<Failure> {
-        if let Some(product) = &self.product {
-            return product.failure.clone();
+    pub fn check_failure(&self) -> Option<Failure> {
+        if let Some(check) = &self.check {
+            return check.failure.clone();
         }
         let finding = self.findings.iter().find(|finding| finding.broken)?;
         Some(Failure::new(ProblemCause::Failed, &finding.text))

@@ -1,7 +1,7 @@
 //! Decides which scraper gets which run.
 //!
 //! Scrapers poll the leader. A poll reports the runs that go on and those that have ended, and its answer names the runs to
-//! stop and to start. `grants` chooses the latter. Only tracked products need `cadence` and `round`.
+//! stop and to start. `grants` chooses the latter. Only managed sites need `cadence` and `round`.
 //!
 //! A run has a lease on the hosts of its site for as long as its scraper keeps polling, so one run at a time visits a host.
 //! Leases are not stored. A site stays due until its run has ended, and the next leader reserves the site for its last

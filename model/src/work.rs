@@ -9,7 +9,7 @@ use crate::{
     item::Item,
     lease::RunProgress,
     reach::Reach,
-    run::{RunResult, product::ExpectedProduct},
+    run::{RunResult, check::Expectation},
     schedule::Cadence,
 };
 
@@ -181,8 +181,8 @@ pub struct Grant {
     /// The settings of a site from the API. A site from a file runs with the scraper's own.
     pub settings: Option<Value>,
     /// What the run should find, if the site is a tracked product.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub product: Option<ExpectedProduct>,
+    #[serde(rename = "product", default, skip_serializing_if = "Option::is_none")]
+    pub expectation: Option<Expectation>,
     /// The rounds of its shop, if the site is a tracked product.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cadence: Option<Cadence>,

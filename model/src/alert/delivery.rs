@@ -80,7 +80,7 @@ impl Recipients {
         let of_destination = |destination| Self {
             destination: Some(destination),
             digest_s: Some(digest.as_secs()),
-            rival: self.rival.clone(),
+            compared_site: self.compared_site.clone(),
             limits: self.limits.clone(),
             ..Self::default()
         };

@@ -1,6 +1,21 @@
-//! An amount of money in the settings of a rule.
+//! The amounts of money in the settings of a rule.
 
 use crate::item::Money;
+
+/// The settings of a rule for the events about money. The pipeline only asks whether a rule has any, and in which currency.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct MoneyLimits {
+    /// Limit of [`Event::PriceBelow`](super::Event::PriceBelow).
+    pub below: Option<Limit>,
+    /// Least fall for [`Event::PriceFell`](super::Event::PriceFell), in hundredths of a percent.
+    pub fell: Option<i64>,
+    /// Limit of [`Event::Target`](super::Event::Target).
+    pub target: Option<Limit>,
+    /// Least rise for [`Event::PriceRose`](super::Event::PriceRose), in hundredths of a percent.
+    pub rose: Option<i64>,
+    /// The site for [`Event::Cheaper`](super::Event::Cheaper).
+    pub compared_site: Option<String>,
+}
 
 /// A price that others are compared with.
 #[derive(Clone, Debug, PartialEq, Eq)]

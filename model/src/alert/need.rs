@@ -45,13 +45,13 @@ impl Rule {
 
     /// Returns whether one of its events is about a price.
     pub fn follows_prices(&self) -> bool {
-        self.price_below.is_some() || self.target.is_some() || self.follows_any_price()
+        self.money.below.is_some() || self.money.target.is_some() || self.follows_any_price()
     }
 
     fn follows_any_price(&self) -> bool {
-        self.price_fell.is_some()
-            || self.price_rose.is_some()
-            || self.cheaper_than.is_some()
+        self.money.fell.is_some()
+            || self.money.rose.is_some()
+            || self.money.compared_site.is_some()
             || self.events.contains(&Event::AnyFall)
     }
 
@@ -65,7 +65,9 @@ impl Rule {
 
         let mut needs: Vec<_> = self.changed.iter().cloned().map(Need::Field).collect();
         needs.extend(self.follows_any_price().then_some(Need::Price));
-        needs.extend(self.price_below.iter().chain(&self.target).map(|limit| Need::PriceIn(limit.currency.clone())));
+        needs.extend(
+            self.money.below.iter().chain(&self.money.target).map(|limit| Need::PriceIn(limit.currency.clone())),
+        );
         needs.extend(self.events.contains(&Event::OutOfStock).then_some(Need::Stock));
         Some(needs).filter(|needs| !needs.is_empty())
     }
@@ -76,7 +78,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::alert::Limit;
+    use crate::alert::{Limit, MoneyLimits};
 
     fn can_fire(rule: &Rule, fields: &Value) -> bool {
         let item = json!({"id": "a", "site": "s", "url": "", "title": "t", "fields": fields, "scraped_at_ms": 1});
@@ -97,7 +99,7 @@ mod tests {
             (Rule { field: Some("water".into()), ..changed(&["*"]) }, false),
             (Rule { field: Some("heat".into()), ..limit("heat above 30") }, true),
             (Rule { changed: vec!["air.mood".into()], ..limit("air.heat above 30") }, false),
-            (Rule { price_fell: Some(0), ..Rule::default() }, false),
+            (Rule { money: MoneyLimits { fell: Some(0), ..MoneyLimits::default() }, ..Rule::default() }, false),
             (Rule { events: vec![Event::OutOfStock], ..Rule::default() }, false),
         ] {
             assert_eq!(can_fire(&rule, &sensor), expected, "{rule:?}");
@@ -106,7 +108,10 @@ mod tests {
 
     #[test]
     fn a_limit_for_prices_needs_an_offer_that_may_have_its_currency() {
-        let rule = Rule { price_below: Limit::from_price(&"9 EUR".parse().unwrap()), ..Rule::default() };
+        let rule = Rule {
+            money: MoneyLimits { below: Limit::from_price(&"9 EUR".parse().unwrap()), ..MoneyLimits::default() },
+            ..Rule::default()
+        };
         let money = |currency: &str| json!({"amount": "1", "currency": currency});
         assert!(can_fire(&rule, &json!({"price": money("EUR")})));
         assert!(can_fire(&rule, &json!({"availability": "out_of_stock"})));

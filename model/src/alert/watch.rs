@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-use super::{Event, Limit, Recipients, Rule};
+use super::{Event, Limit, MoneyLimits, Recipients, Rule};
 use crate::item::Money;
 
 /// An alert for one item, which a user has set on its page.
@@ -40,8 +40,11 @@ impl From<&Watch> for Rule {
     fn from(watch: &Watch) -> Self {
         Self {
             recipients: watch.recipients(),
-            price_below: watch.price_below.as_ref().and_then(Limit::from_price),
             events: watch.back_in_stock.then_some(Event::BackInStock).into_iter().collect(),
+            money: MoneyLimits {
+                below: watch.price_below.as_ref().and_then(Limit::from_price),
+                ..MoneyLimits::default()
+            },
             ..Self::default()
         }
     }

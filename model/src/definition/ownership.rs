@@ -12,7 +12,7 @@ use super::{Catalog, Definition, Kind, RuleTable, SiteTable, name_key};
 /// Why a site owns a rule, the strongest reason last. A site owns one rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Claim {
-    /// The rule is a product's alert, and release 0.2.2 has renamed it. Its id is its first name.
+    /// The rule belongs to a managed site, and release 0.2.2 has renamed it. Its id is its first name.
     FirstName,
     /// The rule has a name of the site.
     Name,
@@ -30,7 +30,7 @@ impl Definition {
         } else if is_site(&self.name) {
             Some(Claim::Name)
         } else {
-            (table.is_per_product() && is_site(&self.id)).then_some(Claim::FirstName)
+            (table.is_for_whole_site() && is_site(&self.id)).then_some(Claim::FirstName)
         }
     }
 
@@ -51,7 +51,7 @@ impl Definition {
 }
 
 impl Catalog {
-    /// Lets the rules of tracked products note the ids of their sites.
+    /// Lets the rules of managed sites note the ids of their sites.
     pub(super) fn link_rules(&mut self) {
         let claims = self.rows.iter().enumerate().filter_map(|(place, row)| Some((self.claim_to(row)?, place)));
         let mut claims: Vec<_> = claims.collect();
@@ -77,7 +77,7 @@ impl Catalog {
         }
     }
 
-    /// Returns the claim of a tracked product to a rule, and the id of its site.
+    /// Returns the claim of a managed site to a rule, and the id of that site.
     fn claim_to(&self, rule: &Definition) -> Option<(Claim, String)> {
         if let Some(owner) = &rule.owner {
             return Some((Claim::Id, owner.clone()));
@@ -85,7 +85,7 @@ impl Catalog {
         let table = (rule.kind == Kind::Rule).then(|| RuleTable::from(&rule.settings))?;
         let name = table.site.as_ref()?;
         let site = self.rows.get(self.find(Kind::Site, name, |row| row.exists() && row.is_called(name))?)?;
-        SiteTable::from(&site.settings).product_url()?;
+        SiteTable::from(&site.settings).only_page()?;
         rule.claim(&table, |name| site.is_called(name)).map(|claim| (claim, site.id.clone()))
     }
 }

@@ -154,16 +154,16 @@ impl SiteTable {
         self.start.as_deref().unwrap_or_default()
     }
 
-    /// Returns whether each start page is that of a product.
-    pub fn has_only_products(&self) -> bool {
+    /// Returns whether each start page is that of an item.
+    pub fn has_only_item_pages(&self) -> bool {
         self.products_only == Some(true)
     }
 
-    /// Returns the URL of a site that reads one product and nothing else.
-    pub fn product_url(&self) -> Option<Url> {
+    /// Returns the URL of a site that reads one item's page and nothing else.
+    pub fn only_page(&self) -> Option<Url> {
         let [url] = self.urls() else { return None };
         let reads_more = self.follow.is_some() || self.next.is_some() || self.item.is_some();
-        url.parse().ok().filter(|_| self.has_only_products() && !reads_more)
+        url.parse().ok().filter(|_| self.has_only_item_pages() && !reads_more)
     }
 
     /// Returns the selector of the picked price.
@@ -205,8 +205,8 @@ impl SiteTable {
 }
 
 impl RuleTable {
-    /// Returns whether the offer of a tracked product decides, and not each variant.
-    pub fn is_per_product(&self) -> bool {
+    /// Returns whether the rule follows its site as a whole, and not each item.
+    pub fn is_for_whole_site(&self) -> bool {
         self.per_product == Some(true)
     }
 

@@ -54,7 +54,7 @@ pub enum Condition {
 }
 
 impl SourceHealth {
-    /// Returns the word of the watchlist.
+    /// Returns the word for a managed site.
     pub fn word(self) -> Health {
         match self.coverage {
             _ if self.is_paused => Health::Paused,
@@ -66,12 +66,12 @@ impl SourceHealth {
         }
     }
 
-    /// Returns the word of Compare; none if the offers count.
+    /// Returns why the stored values are only the last known ones; none if they count.
     pub fn staleness(self) -> Option<Staleness> {
         match self.word() {
             Health::Paused => Some(Staleness::Paused),
             Health::Unreadable => Some(Staleness::Unreadable),
-            // What is gone has no offer. The other variants of its page were read.
+            // What is gone has no values. The other items of its page were read.
             Health::Gone | Health::Overdue | Health::Waiting | Health::Current => {
                 (self.delay == Delay::Overdue).then_some(Staleness::Overdue)
             }

@@ -7,13 +7,13 @@
 //!
 //! New prices, goods that come and go, and a new date in a title are no differences.
 //!
-//! Each submodule compares one aspect: the `columns`, the `keys` of the rows, the sheets that are not read (`rivals`), and
+//! Each submodule compares one aspect: the `columns`, the `keys` of the rows, the sheets that are not read (`alternatives`), and
 //! the `end` of the file.
 
+mod alternatives;
 mod columns;
 mod end;
 mod keys;
-mod rivals;
 
 use crate::feed::ListState;
 use serde::{Deserialize, Serialize};
@@ -84,7 +84,13 @@ pub fn judge(
         keys::compare(list, &last.reading, now, items, &mut findings);
         if let Some((before, now)) = last.reading.outline.as_ref().zip(now.outline.as_ref()) {
             let moves_on_first_sheet = items.amount_moves(0);
-            rivals::compare_sheets(&list.settings, &before.sheets, &now.sheets, &moves_on_first_sheet, &mut findings);
+            alternatives::compare_sheets(
+                &list.settings,
+                &before.sheets,
+                &now.sheets,
+                &moves_on_first_sheet,
+                &mut findings,
+            );
             end::compare(&list.settings, &before.end, &now.end, items, &mut findings);
         }
     }

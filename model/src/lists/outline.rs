@@ -10,20 +10,20 @@ use serde::{Deserialize, Serialize};
 #[serde(default)]
 pub struct ListOutline {
     /// The statements of its titles and notes about all prices.
-    pub terms: Vec<PriceTerm>,
+    pub terms: Vec<AmountTerm>,
     /// The columns that have or may get prices.
-    pub columns: Vec<PriceSource>,
+    pub columns: Vec<AmountSource>,
     /// The number of all columns, if they have no headings.
     pub unnamed_columns: Option<usize>,
     /// The sheets with prices. Only the outline of the first sheet has them.
-    pub sheets: Vec<PriceSource>,
+    pub sheets: Vec<AmountSource>,
     /// How it ends.
     pub end: ListEnd,
 }
 
 /// A statement about all prices, such as "Prices in EUR".
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PriceTerm {
+pub struct AmountTerm {
     /// The aspect of the prices, such as their currency.
     pub subject: TermSubject,
     /// Its meaning, in words that follow "prices are": `in EUR`, `net`, `per 100`.
@@ -32,7 +32,7 @@ pub struct PriceTerm {
     pub quote: String,
 }
 
-/// What a [`PriceTerm`] is about.
+/// What a [`AmountTerm`] is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum TermSubject {
@@ -49,7 +49,7 @@ pub enum TermSubject {
 /// A column or a sheet with prices.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct PriceSource {
+pub struct AmountSource {
     /// Its heading, letter or name.
     pub name: String,
     /// The words of the name without its dates, which "Price May 2026" and "Price June 2026" share.
@@ -66,7 +66,7 @@ pub struct PriceSource {
     pub examples: Vec<String>,
 }
 
-impl PriceSource {
+impl AmountSource {
     /// Returns the column or sheet with the same name among those of another list.
     pub fn find_in<'s>(&self, sources: &'s [Self]) -> Option<&'s Self> {
         sources.iter().find(|source| is_same_name(&source.name, &self.name))
@@ -80,7 +80,8 @@ pub enum Standing {
     /// It is read.
     Read,
     /// It is not read, but may well replace those prices: "Price 2027", or a sheet with the same goods.
-    Rival,
+    #[serde(rename = "rival")]
+    Alternative,
     /// It is not read, and the meaning of its amounts is unknown.
     #[default]
     Unclear,

@@ -43,21 +43,21 @@ pub struct NoticeKey {
 /// What has a problem. [`NoticeKind`] describes the problems.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Subject {
-    /// The tracked products that share an outage.
+    /// The managed sites that share an outage.
     Outage {
         /// The application numbers its kinds of outages.
         kind: String,
         /// The shop whose check has caused the notice.
         shop: KeyName,
     },
-    /// The currency of a tracked product.
+    /// The currency of a managed site.
     Currency {
-        /// Name of the product.
-        product: KeyName,
-        /// The product's shop.
+        /// Name of the site.
+        site: KeyName,
+        /// The site's shop.
         shop: KeyName,
     },
-    /// The products of a shop that raise a question.
+    /// The sites of a shop that raise a question.
     Question {
         /// The shop.
         shop: KeyName,
@@ -79,7 +79,7 @@ pub enum Subject {
         /// SHA-256 of the feed's name, in hexadecimal.
         feed_hash: String,
     },
-    /// All overdue products.
+    /// All overdue sites.
     Overdue,
     /// The limits that one search has found muted.
     MutedLimits,
@@ -112,7 +112,7 @@ pub enum Receiver {
     Mail,
     /// A notification service of that recipient, by its place.
     Destination(u16),
-    /// One of the watchers of a product, by the hash of where its notices go.
+    /// One of the watchers of a site, by the hash of where its notices go.
     Watcher(u32),
 }
 
@@ -140,7 +140,7 @@ impl Subject {
     pub fn key_prefix(&self) -> String {
         match self {
             Self::Outage { kind, .. } => format!("unreadable-{kind}-"),
-            Self::Currency { product, .. } => format!("currency-{product}-"),
+            Self::Currency { site, .. } => format!("currency-{site}-"),
             Self::Question { shop } => format!("question-{shop}-"),
             Self::Site { site } => format!("site-{site}-"),
             Self::UnreadItems { site, .. } => format!("unread-{site}-"),
@@ -267,9 +267,9 @@ fn split_subject(text: &str, kind: NoticeKind) -> Option<(Subject, &str)> {
             (Subject::Outage { kind: kind.to_owned(), shop: name(shop) }, time)
         }
         NoticeKind::Currency => {
-            let (product, rest) = split_before_time(text)?;
+            let (site, rest) = split_before_time(text)?;
             let (time, shop) = rest.split_once('-')?;
-            (Subject::Currency { product: name(product), shop: name(shop) }, time)
+            (Subject::Currency { site: name(site), shop: name(shop) }, time)
         }
         NoticeKind::Question => {
             let (shop, time) = text.rsplit_once('-')?;
@@ -299,9 +299,9 @@ fn split_subject(text: &str, kind: NoticeKind) -> Option<(Subject, &str)> {
     })
 }
 
-/// Splits `PRODUCT-TIME-SHOP` after the product. Both names may hold hyphens and numbers.
+/// Splits `SITE-TIME-SHOP` after the site. Both names may hold hyphens and numbers.
 ///
-/// The time is the last long number, because a product's name may hold a GTIN. A clock that starts in 1970 gives short times,
+/// The time is the last long number, because a site's name may hold a GTIN. A clock that starts in 1970 gives short times,
 /// and then the last number counts.
 fn split_before_time(text: &str) -> Option<(&str, &str)> {
     let before_last_number = |digits_min: usize| {

@@ -16,8 +16,8 @@ fn outage(kind: &str, shop: &str) -> Subject {
     Subject::Outage { kind: kind.into(), shop: KeyName::new(shop) }
 }
 
-fn currency(product: &str, shop: &str) -> Subject {
-    Subject::Currency { product: KeyName::new(product), shop: KeyName::new(shop) }
+fn currency(site: &str, shop: &str) -> Subject {
+    Subject::Currency { site: KeyName::new(site), shop: KeyName::new(shop) }
 }
 
 fn unread(site: &str, recipient: usize) -> Subject {

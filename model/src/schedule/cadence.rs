@@ -1,6 +1,6 @@
-//! Decides when a tracked product is checked next: in a round of its shop, or earlier after a failure.
+//! Decides when a managed site is checked next: in a round of its host, or earlier after a failure.
 //!
-//! All rounds of a shop count from one time, its first round. So products with the same interval are due together, whenever
+//! All rounds of a host count from one time, its first round. So sites with the same interval are due together, whenever
 //! they were added or checked, and a daily check falls on an hourly one.
 //!
 //! After a failure, a *retry* comes before the next round:
@@ -9,13 +9,13 @@
 //! 2. Each further retry waits four times as long.
 //! 3. There is no retry once its wait would exceed half the interval.
 //!
-//! So an hourly product is retried after about 5 and 20 minutes, and a daily one after about 15 minutes, 1 hour and
+//! So an hourly site is retried after about 5 and 20 minutes, and a daily one after about 15 minutes, 1 hour and
 //! 4 hours. These are means: a retry moves to the nearest multiple of its wait, counted from the first round.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::run::product::ProblemCause;
+use crate::run::check::ProblemCause;
 
 /// The interval divided by this is the wait for the first retry, within the two limits.
 const FIRST_RETRY_DIVISOR: i64 = 12;
@@ -25,15 +25,15 @@ const FIRST_RETRY_MAX_MS: i64 = 15 * 60_000;
 /// Each retry waits this many times as long as the one before.
 const BACKOFF_FACTOR: i64 = 4;
 
-/// The rounds of a shop. Times are by the leader's clock.
+/// The rounds of a host. Times are by the leader's clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Cadence {
     /// When the run was granted.
     pub granted_at_ms: i64,
-    /// When the shop had its first round.
+    /// When the host had its first round.
     pub first_round_at_ms: i64,
-    /// The shortest interval that a product of the shop sets.
+    /// The shortest interval that a site of the host sets.
     pub shortest_every_ms: Option<i64>,
 }
 
@@ -42,25 +42,25 @@ pub struct Cadence {
 pub struct CheckEnd {
     /// Time since the check was granted.
     pub elapsed_ms: i64,
-    /// The product's interval.
+    /// The site's interval.
     pub every_ms: i64,
-    /// Why the check has not read the product.
+    /// Why the check has failed.
     pub failure: Option<ProblemCause>,
     /// Number of the failed checks in a row before this one.
     pub earlier_failures: u32,
     /// Time before the host may get the next request.
     pub rest_ms: i64,
-    /// Remaining time of the shop's `Retry-After`. It may exceed the longest rest.
+    /// Remaining time of the host's `Retry-After`. It may exceed the longest rest.
     pub retry_after_ms: i64,
 }
 
 impl Cadence {
-    /// Returns when the next check is due. That is within the product's interval, unless the host rests longer.
+    /// Returns when the next check is due. That is within the site's interval, unless the host rests longer.
     pub fn next_check_at_ms(&self, end: &CheckEnd) -> i64 {
         let now_ms = self.granted_at_ms.saturating_add(end.elapsed_ms);
         let round_at_ms = self.next_multiple(self.period_ms(end.every_ms), now_ms);
 
-        // Retries also count from the first round, so that the products which have failed together stay together.
+        // Retries also count from the first round, so that the sites which have failed together stay together.
         let retry_at_ms = end.backoff_ms().map(|backoff_ms| {
             let at_ms = self.next_multiple(backoff_ms, now_ms.saturating_add(backoff_ms / 2));
             at_ms.max(now_ms.saturating_add(end.retry_after_ms))
@@ -70,7 +70,7 @@ impl Cadence {
         due_at_ms.max(now_ms.saturating_add(end.rest_ms))
     }
 
-    /// Shortens an interval to whole rounds of the shop: beside a product with 5 hours, a day becomes 20 hours.
+    /// Shortens an interval to whole rounds of the host: beside a site with 5 hours, a day becomes 20 hours.
     fn period_ms(&self, every_ms: i64) -> i64 {
         let shortest_ms = self.shortest_every_ms.filter(|ms| (1..every_ms).contains(ms));
         shortest_ms.map_or(every_ms, |ms| every_ms - every_ms % ms).max(1)
@@ -84,7 +84,7 @@ impl Cadence {
 }
 
 impl CheckEnd {
-    /// Returns the mean wait for a retry. There is none once that exceeds half the interval, so a shop that fails for long
+    /// Returns the mean wait for a retry. There is none once that exceeds half the interval, so a host that fails for long
     /// gets no more requests than one that works.
     fn backoff_ms(&self) -> Option<i64> {
         // More requests may prolong a refusal, so it skips the first retry.
@@ -103,7 +103,7 @@ mod tests {
     const HOUR: i64 = 60 * MINUTE;
     const DAY: i64 = 24 * HOUR;
 
-    /// The shop's first round. The times of the tests count from it.
+    /// The host's first round. The times of the tests count from it.
     const FIRST: i64 = 1_700_000_012_345;
 
     fn next(at_ms: i64, shortest_every_ms: Option<i64>, end: CheckEnd) -> i64 {
@@ -119,7 +119,7 @@ mod tests {
         CheckEnd { failure: Some(cause), ..good(every_ms) }
     }
 
-    /// Returns the minutes of the checks of a product that always fails, up to `until_ms`.
+    /// Returns the minutes of the checks of a site that always fails, up to `until_ms`.
     fn failing_checks(end: CheckEnd, until_ms: i64) -> Vec<i64> {
         let mut minutes = Vec::new();
         let mut at_ms = 0;
@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn products_that_were_checked_apart_are_due_together() {
+    fn sites_that_were_checked_apart_are_due_together() {
         assert_eq!([0, 9 * MINUTE, 23 * HOUR].map(|at_ms| next(at_ms, None, good(DAY))), [DAY; 3]);
         assert_eq!(next(-20 * HOUR, None, good(DAY)), 0, "after the clock was set back");
     }
@@ -162,13 +162,13 @@ mod tests {
     }
 
     #[test]
-    fn products_that_fail_in_one_round_are_retried_together() {
+    fn sites_that_fail_in_one_round_are_retried_together() {
         let retries = [0, 20_000, 3 * MINUTE].map(|at_ms| next(at_ms, None, failed(DAY, ProblemCause::Failed)));
         assert_eq!(retries, [15 * MINUTE; 3]);
     }
 
     #[test]
-    fn no_retry_comes_before_the_time_that_the_shop_has_named() {
+    fn no_retry_comes_before_the_time_that_the_host_has_named() {
         let after = |every_ms, retry_after_ms: i64| {
             let end = CheckEnd { elapsed_ms: 0, ..failed(every_ms, ProblemCause::Failed) };
             next(0, None, CheckEnd { retry_after_ms, rest_ms: retry_after_ms.min(DAY), ..end })

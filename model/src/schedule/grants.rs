@@ -133,7 +133,7 @@ impl ScheduledSite {
             wanted_at_ms: self.wanted_at_ms,
             is_large,
             settings: None,
-            product: None,
+            expectation: None,
             cadence: None,
             routine: None,
         }

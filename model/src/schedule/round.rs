@@ -1,14 +1,14 @@
-//! Decides whether the round of a shop goes on: whether more checks of its products are about to end.
+//! Decides whether the round of a host goes on: whether more checks of its sites are about to end.
 //!
 //! Alerts and questions wait for the end of the round, so that a sale is one message. Unchanged results wait too, so that
 //! they share a commit.
 //!
-//! A round is not stored. It goes on while a product of the shop has a check that is running, or is due within 5 s.
-//! Each product is awaited only once, unless a user asks for a further check within the first minute. The wait also ends
+//! A round is not stored. It goes on while a site of the host has a check that is running, or is due within 5 s.
+//! Each site is awaited only once, unless a user asks for a further check within the first minute. The wait also ends
 //! after 30 minutes, or if the round stands still for more than 3 minutes.
 //!
-//! For example, a shop has 60 products, which are checked one a second from 8:00:00. The alert about the third one
-//! waits until the last result has arrived, at about 8:01:00. If the shop sends `Retry-After: 3600` halfway, the wait
+//! For example, a host has 60 sites, which are checked one a second from 8:00:00. The alert about the third one
+//! waits until the last result has arrived, at about 8:01:00. If the host sends `Retry-After: 3600` halfway, the wait
 //! ends at once.
 
 use std::collections::{BTreeSet, HashSet};
@@ -19,23 +19,23 @@ use super::{Schedule, SiteSchedule};
 const DUE_WITHIN_MS: i64 = 5_000;
 
 /// A check that is asked for within this time from the start of a wait belongs to the present round. A later one does not,
-/// or a script that keeps asking would hold back all alerts of its shop.
+/// or a script that keeps asking would hold back all alerts of its host.
 const ASKED_WITHIN_MS: i64 = 60_000;
 
-/// Longest wait for a round. At a public host's pace, that is enough for 1,800 products.
+/// Longest wait for a round. At a public host's pace, that is enough for 1,800 sites.
 const WAIT_MAX_MS: i64 = 30 * 60_000;
 
-/// Longest wait for the next check. Example: the scraper has died, or the shop has sent `Retry-After: 3600`.
+/// Longest wait for the next check. Example: the scraper has died, or the host has sent `Retry-After: 3600`.
 const PAUSE_MAX_MS: i64 = 180_000;
 
 /// Longest time for which the leader keeps unchanged results in memory. It is shorter than the longest pause, because
 /// the database shows no progress of the round meanwhile.
 pub const UNSTORED_MAX_MS: i64 = PAUSE_MAX_MS * 2 / 3;
 
-/// What is known of the checks of one product.
+/// What is known of the checks of one site.
 #[derive(Clone, Copy, Debug)]
 pub struct RoundMember<'a> {
-    /// The product's schedule.
+    /// The site's schedule.
     pub schedule: &'a SiteSchedule,
     /// When a check was last asked for.
     pub wanted_at_ms: i64,
@@ -54,7 +54,7 @@ pub struct ResultTimes {
     pub arrived_at_ms: i64,
 }
 
-/// Returns whether something that has waited since `since_ms` goes on waiting. `members` are the shop's active products.
+/// Returns whether something that has waited since `since_ms` goes on waiting. `members` are the host's active sites.
 pub fn goes_on(members: &[RoundMember<'_>], since_ms: i64, now_ms: i64) -> bool {
     // An alert for a digest gives its due time, which lies in the future.
     let since_ms = since_ms.min(now_ms);
@@ -63,7 +63,7 @@ pub fn goes_on(members: &[RoundMember<'_>], since_ms: i64, now_ms: i64) -> bool 
     }
 
     // The next check can start when the rest after the last check is over. The round stands still if that time is far ahead
-    // (the shop wants a pause) or long past (no scraper has started the check).
+    // (the host wants a pause) or long past (no scraper has started the check).
     let next_check_at_ms = members.iter().map(|member| member.schedule.rest_until_ms).fold(since_ms, i64::max);
     if next_check_at_ms.saturating_sub(now_ms).saturating_abs() > PAUSE_MAX_MS {
         return false;
@@ -98,17 +98,17 @@ impl Schedule {
 }
 
 impl RoundMember<'_> {
-    /// Returns whether the round must wait for a result of this product.
+    /// Returns whether the round must wait for a result of this site.
     fn is_awaited(&self, since_ms: i64, now_ms: i64) -> bool {
         // The schedule learns of the end of a check while its result is still in the queue.
         let latest_start_ms = self.started_at_ms.max(self.schedule.ended_run_ms);
         let lacks_result = latest_start_ms > self.result.map(|result| result.started_at_ms);
 
-        // A product without any result is awaited only during its check. A first check raises no alert about a price, and a
-        // long import would otherwise defer all alerts of its shop.
+        // A site without any result is awaited only during its check. A first check raises no alert, and a
+        // long import would otherwise defer all alerts of its host.
         let Some(result) = self.result else { return lacks_result };
 
-        // A check that a user asks for early in the wait is awaited too. Example: they press "Check now" for two products while
+        // A check that a user asks for early in the wait is awaited too. Example: they press "Check now" for two sites while
         // the alert of the round before still waits. That alert must not leave with one new result and without the other.
         let is_asked_for = self.schedule.served_at_ms != Some(self.wanted_at_ms);
         let has_new_request = self.wanted_at_ms > since_ms.max(result.started_at_ms);
@@ -117,7 +117,7 @@ impl RoundMember<'_> {
             return true;
         }
 
-        // Each product is awaited once. Otherwise, short intervals would never let a round end.
+        // Each site is awaited once. Otherwise, short intervals would never let a round end.
         if result.started_at_ms >= since_ms {
             return false;
         }
@@ -142,10 +142,10 @@ mod tests {
     const SECOND: i64 = 1000;
     const HOUR: i64 = 3600 * SECOND;
 
-    /// A round in virtual time that is due at 0. Its products are checked hourly, and the first raises an alert.
+    /// A round in virtual time that is due at 0. Its sites are checked hourly, and the first raises an alert.
     #[derive(Clone, Copy)]
-    struct Shop {
-        products: i64,
+    struct Host {
+        sites: i64,
         /// Time from the start of one check to the next. A check takes one second.
         pace_ms: i64,
         /// Time that a result spends in the queue.
@@ -154,9 +154,9 @@ mod tests {
         checks: i64,
     }
 
-    const SHOP: Shop = Shop { products: 10, pace_ms: 2 * SECOND, lag_ms: 0, checks: i64::MAX };
+    const HOST: Host = Host { sites: 10, pace_ms: 2 * SECOND, lag_ms: 0, checks: i64::MAX };
 
-    impl Shop {
+    impl Host {
         /// Returns the second in which the alert is released.
         fn release_s(self) -> i64 {
             let since_ms = SECOND + self.lag_ms;
@@ -164,7 +164,7 @@ mod tests {
         }
 
         fn goes_on(self, since_ms: i64, now_ms: i64) -> bool {
-            let states: Vec<_> = (0..self.products).map(|place| self.state(place, now_ms)).collect();
+            let states: Vec<_> = (0..self.sites).map(|place| self.state(place, now_ms)).collect();
             let members: Vec<_> = states
                 .iter()
                 .map(|(schedule, result)| RoundMember {
@@ -197,30 +197,30 @@ mod tests {
 
     #[test]
     fn an_alert_leaves_with_the_last_result_of_its_round() {
-        assert_eq!(Shop { products: 1, ..SHOP }.release_s(), 1);
-        assert_eq!(SHOP.release_s(), 19);
-        assert_eq!(Shop { pace_ms: 60 * SECOND, ..SHOP }.release_s(), 541, "Crawl-delay");
+        assert_eq!(Host { sites: 1, ..HOST }.release_s(), 1);
+        assert_eq!(HOST.release_s(), 19);
+        assert_eq!(Host { pace_ms: 60 * SECOND, ..HOST }.release_s(), 541, "Crawl-delay");
     }
 
     #[test]
     fn an_alert_waits_for_results_that_are_still_in_the_queue() {
-        assert_eq!(Shop { lag_ms: 40 * SECOND, ..SHOP }.release_s(), 59);
+        assert_eq!(Host { lag_ms: 40 * SECOND, ..HOST }.release_s(), 59);
     }
 
     #[test]
     fn an_alert_does_not_wait_for_a_round_that_stands_still() {
-        assert_eq!(Shop { checks: 3, ..SHOP }.release_s(), 187, "no scraper");
-        assert_eq!(Shop { products: 2, pace_ms: 600 * SECOND, ..SHOP }.release_s(), 1, "Retry-After");
+        assert_eq!(Host { checks: 3, ..HOST }.release_s(), 187, "no scraper");
+        assert_eq!(Host { sites: 2, pace_ms: 600 * SECOND, ..HOST }.release_s(), 1, "Retry-After");
     }
 
     #[test]
     fn an_alert_waits_for_at_most_half_an_hour() {
-        assert_eq!(Shop { products: 50, pace_ms: 60 * SECOND, ..SHOP }.release_s(), 1801);
+        assert_eq!(Host { sites: 50, pace_ms: 60 * SECOND, ..HOST }.release_s(), 1801);
     }
 
     #[test]
     fn a_check_that_is_asked_for_during_the_wait_is_awaited_too() {
-        // An alert waits since second 1. The product's check of that round began at second 2, and a user asks at second 4.
+        // An alert waits since second 1. The site's check of that round began at second 2, and a user asks at second 4.
         let waits = |served_s: i64, ended_run_s: i64, result_s: i64| {
             let schedule = SiteSchedule {
                 served_at_ms: Some(served_s * SECOND),
@@ -244,7 +244,7 @@ mod tests {
 
     #[test]
     fn endless_requests_hold_an_alert_back_for_only_a_minute() {
-        // An alert waits since second 0. The product has a new result in each second, and a new request after it.
+        // An alert waits since second 0. The site has a new result in each second, and a new request after it.
         let waits = |second: i64| {
             let now_ms = second * SECOND;
             let schedule = SiteSchedule { rest_until_ms: now_ms, ..SiteSchedule::default() };
@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn a_product_that_is_checked_without_a_pause_is_awaited_once() {
+    fn a_site_that_is_checked_without_a_pause_is_awaited_once() {
         let schedule = SiteSchedule { due_at_ms: Some(0), served_at_ms: Some(0), ..SiteSchedule::default() };
         let waits = |result_started_at_ms| {
             let result = Some(ResultTimes { started_at_ms: result_started_at_ms, arrived_at_ms: 1200 });

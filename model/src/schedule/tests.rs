@@ -225,7 +225,7 @@ fn only_an_unasked_repetition_by_the_same_scraper_under_the_same_leader_is_routi
             wanted_at_ms,
             is_large: false,
             settings: None,
-            product: None,
+            expectation: None,
             cadence: None,
             routine: None,
         };

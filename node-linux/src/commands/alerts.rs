@@ -154,8 +154,11 @@ async fn send_sample(config: &Config, manager_url: &str, rule: &Rule, alert: Opt
     };
     let mail = mailer.as_ref().map_err(String::as_str);
     let notices = Notices::new(config.web.public_url.as_deref().unwrap_or(manager_url), tracker::phrasing());
-    let channel =
-        Recipients { rival: rule.cheaper_than.clone(), limits: rule.limits.clone(), ..rule.recipients.clone() };
+    let channel = Recipients {
+        compared_site: rule.money.compared_site.clone(),
+        limits: rule.limits.clone(),
+        ..rule.recipients.clone()
+    };
     sample::send(mail, &tls, &notices, &channel.split([].into_iter(), Duration::ZERO), alert).await
 }
 

@@ -249,7 +249,7 @@ fn describe(site: &Site, preview: &Preview, is_configured: bool) -> String {
 
 /// Returns a table of the item's values, each with its source.
 fn values(site: &Site, item: &Item) -> String {
-    let order = |name: &str| symphony_extract::product::FIELDS.iter().position(|field| *field == name);
+    let order = |name: &str| symphony_extract::known_fields::FIELDS.iter().position(|field| *field == name);
     let mut fields: Vec<_> = item.values().collect();
     fields.sort_by_key(|(name, _)| order(name).unwrap_or(usize::MAX));
     let rows = fields.into_iter().map(|(name, value)| {

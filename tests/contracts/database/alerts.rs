@@ -4,7 +4,7 @@ use std::{sync::Mutex, time::Duration};
 
 use serde_json::json;
 use symphony_model::{
-    alert::{Envelope, Event, Limit, Recipients, Rule, Rules, Watch},
+    alert::{Envelope, Event, Limit, MoneyLimits, Recipients, Rule, Rules, Watch},
     change::ChangeKind,
     clock::ClockStep,
     item::Money,
@@ -106,8 +106,10 @@ pub(super) async fn release(store: &Store, token: &Token) {
 
 async fn an_alert_survives_its_leader_and_is_bundled_once(url: String) {
     let (database, old) = open_as_leader(&url).await;
-    let rules =
-        Rules::from_iter([Rule { price_below: Limit::from_price(&"€200".parse().unwrap()), ..rule("cheap", &[]) }]);
+    let rules = Rules::from_iter([Rule {
+        money: MoneyLimits { below: Limit::from_price(&"€200".parse().unwrap()), ..MoneyLimits::default() },
+        ..rule("cheap", &[])
+    }]);
     let batch = [priced(1, "€249"), priced(2, "€199"), priced(3, "€190"), priced(4, "€249"), priced(5, "€150")];
     Store::store_items(&database, &old, &batch, &rules).await.unwrap();
     let next = leader(2, 2);
@@ -122,7 +124,10 @@ async fn an_alert_survives_its_leader_and_is_bundled_once(url: String) {
 async fn new_lows_and_rises_are_reported_for_any_item(url: String) {
     let (database, token) = open_as_leader(&url).await;
     let target = Limit::from_price(&"€90".parse().unwrap());
-    let mut all = Rule { target, price_rose: Some(500), ..rule("all", &[Event::AnyFall]) };
+    let mut all = Rule {
+        money: MoneyLimits { target, rose: Some(500), ..MoneyLimits::default() },
+        ..rule("all", &[Event::AnyFall])
+    };
     all.recipients.webhook = Some("http://127.0.0.1/".into());
     let batch: Vec<_> = (1..)
         .zip(["€100", "€89", "€54.99", "€55", "€54.99", "€70", "€60"])
@@ -171,7 +176,7 @@ async fn rules_that_are_bundled_together_get_their_own_alerts(url: String) {
 async fn a_person_hears_once_of_an_event_that_several_rules_and_sites_report(url: String) {
     let (database, token) = open_as_leader(&url).await;
     let falls = |name: &str, to: &[&str]| {
-        let mut rule = Rule { price_fell: Some(0), ..rule(name, &[]) };
+        let mut rule = Rule { money: MoneyLimits { fell: Some(0), ..MoneyLimits::default() }, ..rule(name, &[]) };
         rule.recipients.to = to.iter().map(|name| format!("{name}@example.org")).collect();
         rule
     };
@@ -239,7 +244,10 @@ async fn a_watch_reports_its_item_until_it_is_removed(url: String) {
 
 async fn an_offer_that_passes_that_of_another_site_is_reported_once(url: String) {
     let (database, token) = open_as_leader(&url).await;
-    let rules = Rules::from_iter([Rule { cheaper_than: Some("mine".into()), ..rule("undercut", &[]) }]);
+    let rules = Rules::from_iter([Rule {
+        money: MoneyLimits { compared_site: Some("mine".into()), ..MoneyLimits::default() },
+        ..rule("undercut", &[])
+    }]);
     let steps = [
         ("mine", "€10", false),
         ("acme", "€11", false),

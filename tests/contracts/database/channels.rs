@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::json;
 use symphony_model::{
-    alert::{Event, Message, Notice, Recipients, Rule, Rules},
+    alert::{Event, Message, MoneyLimits, Notice, Recipients, Rule, Rules},
     item::Item,
     records::{MailOutcome, MailText},
 };
@@ -24,7 +24,11 @@ const CLAIM: Duration = Duration::from_secs(600);
 async fn the_rules_of_a_channel_share_one_message_with_the_best_of_a_sale(url: String) {
     let (database, token) = open_as_leader(&url).await;
     let of_site = |site: &str| {
-        let mut rule = Rule { site: Some(site.into()), price_fell: Some(0), ..rule(site, &[Event::Gone]) };
+        let mut rule = Rule {
+            site: Some(site.into()),
+            money: MoneyLimits { fell: Some(0), ..MoneyLimits::default() },
+            ..rule(site, &[Event::Gone])
+        };
         rule.recipients.notify = vec!["ntfy://topic".into()];
         rule
     };

@@ -3,7 +3,7 @@
 use serde_json::json;
 use sqlx::{AnyConnection, Connection as _};
 use symphony_model::{
-    alert::{Event, Rule, Rules, Watch},
+    alert::{Event, MoneyLimits, Rule, Rules, Watch},
     change::{ChangeKind, ChangeQuery},
     definition::{DefinitionQuery, Entry, Expected, Kind, Source, State},
     item::Item,
@@ -160,7 +160,7 @@ async fn a_retired_item_is_in_the_feed_but_in_no_alert_and_no_summary(url: Strin
     let gone: Vec<_> = changes.first.iter().filter(|it| it.kind == ChangeKind::Gone).map(|it| &it.item_id).collect();
     assert_eq!((changes.counts[&ChangeKind::Gone], gone), (1, vec![&item(2).id]));
 
-    let fall = Rule { price_fell: Some(1), ..rule("fall", &[]) };
+    let fall = Rule { money: MoneyLimits { fell: Some(1), ..MoneyLimits::default() }, ..rule("fall", &[]) };
     let mut back = rule("back", &[Event::BackInStock]);
     back.recipients.to = vec!["buyer@example.org".into()];
     let rules = Rules::from_iter([back, fall]);

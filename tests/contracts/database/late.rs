@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use sqlx::{AnyConnection, Connection as _};
 use symphony_model::{
-    alert::{Event, Rule, Rules},
+    alert::{Event, MoneyLimits, Rule, Rules},
     change::{Change, ChangeFeed, ChangeKind, ChangeQuery},
     item::Item,
     records::{Incoming, Token},
@@ -160,7 +160,10 @@ async fn a_late_record_changes_neither_the_item_nor_the_stream_and_raises_no_ale
     let stored = Store::item(&database, &item(1).id).await.unwrap();
     let stream = feed(&database, None, false).await;
 
-    let rules = Rules::from_iter([Rule { price_fell: Some(1), ..rule("all", &[Event::New]) }]);
+    let rules = Rules::from_iter([Rule {
+        money: MoneyLimits { fell: Some(1), ..MoneyLimits::default() },
+        ..rule("all", &[Event::New])
+    }]);
     Store::store_items(&database, &token, &[priced(20, "€1"), priced(5, "€99")], &rules).await.unwrap();
     assert_eq!(Store::item(&database, &item(1).id).await.unwrap(), stored);
     assert_eq!(feed(&database, None, false).await, stream);

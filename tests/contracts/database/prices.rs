@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use sqlx::{AnyConnection, Connection as _};
 use symphony_model::{
-    alert::{Limit, Rule, Rules},
+    alert::{Limit, MoneyLimits, Rule, Rules},
     change::MessageKind,
     item::{Fingerprint, Item, Money},
     listing::{ItemSelection, ItemSort},
@@ -161,7 +161,10 @@ async fn a_discount_that_an_earlier_release_took_for_the_price_is_forgotten_in_s
     assert_eq!(all(&database).await.len(), 2);
 
     let price_below = Limit::from_price(&"200 EUR".parse().unwrap());
-    let rules = Rules::from_iter([Rule { price_below, price_fell: Some(0), price_rose: Some(0), ..Rule::default() }]);
+    let rules = Rules::from_iter([Rule {
+        money: MoneyLimits { below: price_below, fell: Some(0), rose: Some(0), ..MoneyLimits::default() },
+        ..Rule::default()
+    }]);
     store.store_items(&token, &[order(2, "paid")], &rules).await.unwrap();
     assert_eq!(store.due_recipients().await.unwrap(), [""; 0]);
 }

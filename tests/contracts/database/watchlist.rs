@@ -4,13 +4,13 @@ use std::{sync::Arc, time::Duration};
 
 use serde_json::json;
 use symphony_model::{
-    alert::{Envelope, Event, Limit, Notice, Recipients, Rule, Rules, Scope, Watch},
+    alert::{Envelope, Event, Limit, MoneyLimits, Notice, Recipients, Rule, Rules, Scope, Watch},
     definition::{Definition, ManagedSites},
     health::{Condition, Health},
     records::Token,
     run::{
         RunMessage, RunResult,
-        product::{ProblemCause, ProductResult},
+        check::{CheckResult, ProblemCause},
     },
 };
 use symphony_prices_model::watchlist::{HealthNotice, ProductAlert, ProductView, TrackedSite};
@@ -66,7 +66,12 @@ impl Tracked {
             TrackedSite::from_settings("shop", &json!({"start": ["https://a.example/1"], "products_only": true}))
                 .unwrap();
         let target = Limit::from_price(&"€90".parse().unwrap());
-        let alert = Rule { site: Some("shop".into()), target, scope: Scope::WholeSite, ..rule("shop", &[]) };
+        let alert = Rule {
+            site: Some("shop".into()),
+            scope: Scope::WholeSite,
+            money: MoneyLimits { target, ..MoneyLimits::default() },
+            ..rule("shop", &[])
+        };
 
         let store: Store = database.clone().into();
         assert!(store.prices().expected_products(&token, &[&site]).await.unwrap()[&site.name].identity.is_some());
@@ -89,7 +94,10 @@ impl Tracked {
 
     fn rule_with_target(&self, target: &str) -> Rule {
         let rule = self.rules.owned_by("shop").unwrap().clone();
-        Rule { target: Limit::from_price(&target.parse().unwrap()), ..rule }
+        Rule {
+            money: MoneyLimits { target: Limit::from_price(&target.parse().unwrap()), ..MoneyLimits::default() },
+            ..rule
+        }
     }
 
     /// Withdraws the stale notices, and returns whether one is left.
@@ -99,15 +107,15 @@ impl Tracked {
     }
 
     async fn end_run(&self, at_ms: i64, cause: Option<ProblemCause>) {
-        self.end_run_with(at_ms, ProductResult { failure: cause.map(Into::into), ..ProductResult::default() }).await;
+        self.end_run_with(at_ms, CheckResult { failure: cause.map(Into::into), ..CheckResult::default() }).await;
     }
 
-    async fn end_run_with(&self, at_ms: i64, product: ProductResult) {
+    async fn end_run_with(&self, at_ms: i64, product: CheckResult) {
         self.store_result(at_ms, product).await;
         self.release().await;
     }
 
-    async fn store_result(&self, at_ms: i64, product: ProductResult) {
+    async fn store_result(&self, at_ms: i64, product: CheckResult) {
         self.store_result_of(&self.site, &self.sites(), at_ms, product).await;
     }
 
@@ -115,11 +123,10 @@ impl Tracked {
         [(self.site.name.clone(), Arc::new(self.site.clone()) as _)].into()
     }
 
-    async fn store_result_of(&self, site: &TrackedSite, sites: &ManagedSites, at_ms: i64, product: ProductResult) {
+    async fn store_result_of(&self, site: &TrackedSite, sites: &ManagedSites, at_ms: i64, product: CheckResult) {
         let Self { store, token, rules, .. } = self;
-        let product = ProductResult { settings: site.hashes, ..product };
-        let result =
-            &RunResult { finished_at_ms: at_ms, complete: true, product: Some(product), ..RunResult::default() };
+        let product = CheckResult { settings: site.hashes, ..product };
+        let result = &RunResult { finished_at_ms: at_ms, complete: true, check: Some(product), ..RunResult::default() };
         let message = &RunMessage { site: site.name.clone(), ..run(at_ms, &[], Some(result.clone())) };
         for _ in 0..2 {
             let products = Products { sites: TrackedSites(sites), rules, word: Arc::new(word) };
@@ -216,7 +223,7 @@ async fn a_notice_about_the_connection_waits_only_after_a_failed_check(url: Stri
     let all_fail = async |at_ms| {
         for site in TrackedSites(&sites).values() {
             let failure = Some(ProblemCause::Failed.into());
-            tracked.store_result_of(site, &sites, at_ms, ProductResult { failure, ..ProductResult::default() }).await;
+            tracked.store_result_of(site, &sites, at_ms, CheckResult { failure, ..CheckResult::default() }).await;
         }
     };
     all_fail(10).await;
@@ -235,12 +242,12 @@ async fn a_notice_about_the_connection_waits_only_after_a_failed_check(url: Stri
     assert_eq!(mails(database, token).await, ["Unreadable"]);
 }
 
-fn sale_under_another_title(at_ms: i64, price: &str) -> ProductResult {
+fn sale_under_another_title(at_ms: i64, price: &str) -> CheckResult {
     let mut sale = priced(at_ms, price).item;
     sale.title = format!("Mellandagsrea: {}", sale.title);
     let other = Some(symphony_prices_model::identity::from_items([&sale]).into());
-    let failure = Some(ProblemCause::OtherProduct.into());
-    ProductResult { failure, other, ..ProductResult::default() }
+    let failure = Some(ProblemCause::OtherItem.into());
+    CheckResult { failure, other, ..CheckResult::default() }
 }
 
 async fn an_unsent_question_is_withdrawn_when_the_page_is_as_before(url: String) {
@@ -301,7 +308,10 @@ async fn a_reached_target_is_told_although_a_general_rule_has_told_a_lower_price
     let mut tracked = Tracked::open(&url).await;
     let general = rule("all", &[Event::AnyFall]);
     let own = tracked.rule_with_target("€81");
-    tracked.rules = Rules::from_iter([general.clone(), Rule { target: None, ..own.clone() }]);
+    tracked.rules = Rules::from_iter([
+        general.clone(),
+        Rule { money: MoneyLimits { target: None, ..MoneyLimits::default() }, ..own.clone() },
+    ]);
     assert_eq!([tracked.sees(10, "€80").await, tracked.sees(20, "€83").await], [1, 0]);
 
     tracked.rules = Rules::from_iter([general, own]);
@@ -347,7 +357,11 @@ async fn a_webhook_gets_the_alert_of_a_change_and_that_of_its_check(url: String)
     let mut tracked = Tracked::open(&url).await;
     let mut rule = tracked.rules.owned_by("shop").unwrap().clone();
     rule.recipients.webhook = Some("https://hook.example/".into());
-    tracked.rules = Rules::from_iter([Rule { price_fell: Some(1000), changed: vec!["price".into()], ..rule }]);
+    tracked.rules = Rules::from_iter([Rule {
+        changed: vec!["price".into()],
+        money: MoneyLimits { fell: Some(1000), ..MoneyLimits::default() },
+        ..rule
+    }]);
 
     let Tracked { store, token, rules, .. } = &tracked;
     store.store_items(token, &[priced(11, "€70")], rules).await.unwrap();

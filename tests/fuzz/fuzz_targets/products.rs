@@ -8,7 +8,7 @@ use std::{collections::HashSet, time::Duration};
 use symphony_extract::{
     html::{Deadline, parse},
     locale::{Locale, Settings},
-    product::FIELDS,
+    known_fields::FIELDS,
 };
 use symphony_prices_extract::{Product, VARIANTS_MAX, read};
 use url::Url;

@@ -7,11 +7,11 @@ use std::{
 
 use serde_json::{Value, json};
 use symphony_model::{
-    alert::{Event, Limit, Recipients, Rule, Rules, Scope},
+    alert::{Event, Limit, MoneyLimits, Recipients, Rule, Rules, Scope},
     change::{Change, ItemState, MessageKind},
     definition::{Catalog, Expected, Kind},
     item::{Item, Money},
-    run::{RunResult, product::ProductResult},
+    run::{RunResult, check::CheckResult},
     schedule::{Schedule, ScheduledSite},
     update::{Raised, Update},
     work::{Ended, Poll, Running, SiteRef},
@@ -84,8 +84,11 @@ impl World {
         self.rules.push(Rule {
             site: Some(name.into()),
             scope: Scope::WholeSite,
-            target: Limit::from_price(&price(wishes.target)),
-            price_rose: wishes.rises.then_some(0),
+            money: MoneyLimits {
+                target: Limit::from_price(&price(wishes.target)),
+                rose: wishes.rises.then_some(0),
+                ..MoneyLimits::default()
+            },
             ..rule(name, wishes.has_percentage)
         });
     }
@@ -151,8 +154,8 @@ impl World {
 
     fn store_result(&mut self, name: &str) {
         let Some(site) = &TrackedSite::from_definition(self.catalog.get(Kind::Site, name).unwrap()) else { return };
-        let found = Some(ProductResult { settings: site.hashes, ..ProductResult::default() });
-        let result = &RunResult { finished_at_ms: self.now_ms + 1, product: found, ..RunResult::default() };
+        let found = Some(CheckResult { settings: site.hashes, ..CheckResult::default() });
+        let result = &RunResult { finished_at_ms: self.now_ms + 1, check: found, ..RunResult::default() };
 
         let mut product = self.products.remove(name).unwrap_or_default();
         let StoredFacts { items, changes, .. } = &self.facts(name, product.last_change_id());
@@ -240,8 +243,8 @@ fn rule(name: &str, has_percentage: bool) -> Rule {
             webhook: Some("https://hook.example/".into()),
             ..Recipients::default()
         },
-        price_fell: has_percentage.then_some(i64::from(FALL_PERCENT) * 100),
         events: vec![Event::BackInStock],
+        money: MoneyLimits { fell: has_percentage.then_some(i64::from(FALL_PERCENT) * 100), ..MoneyLimits::default() },
         ..Rule::default()
     }
 }

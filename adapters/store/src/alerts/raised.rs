@@ -135,12 +135,12 @@ async fn sites_in_first_run<'a>(write: &mut Write, alerts: &'a [Raised]) -> Resu
 
 /// Orders the alerts for [`INSERT`]. If several rules report one change to one person, only the first alert is stored.
 ///
-/// Alerts that name a limit come first, because only the rule's own row has that limit. Then come those that name a rival,
+/// Alerts that name a limit come first, because only the rule's own row has that limit. Then come those that name a compared site,
 /// for the same reason, and those that must not be left out as a repetition.
 fn most_detailed_first(alerts: &[Raised]) -> Vec<&Raised> {
     let mut ordered: Vec<_> = alerts.iter().collect();
     ordered.sort_by_key(|alert| {
-        let has_details = alert.rule.recipients.rival.is_some() || !told::may_repeat(&alert.events);
+        let has_details = alert.rule.recipients.compared_site.is_some() || !told::may_repeat(&alert.events);
         // False sorts before true.
         (!names_limit(alert), !has_details)
     });
@@ -164,7 +164,7 @@ fn stored_receivers(alert: &Raised, usual: &[UsualChannel]) -> Result<Vec<Stored
 }
 
 impl NewAlert<'_> {
-    /// Adds the events, limits and rival of another rule's alert about the same change.
+    /// Adds the events, limits and compared site of another rule's alert about the same change.
     ///
     /// The row of a limit is left out later if its number only wobbles. Without the other rule's events, the other alert
     /// would be lost with it.

@@ -64,7 +64,7 @@ async fn blank_findings(write: &mut Write, site: &str) -> Result<(), DatabaseErr
 
     result.findings.iter_mut().for_each(|finding| ERASED_FINDING.clone_into(&mut finding.text));
     result.reports.clear();
-    result.product = None;
+    result.check = None;
     write.session.run("UPDATE sites SET result = $2 WHERE name = $1", &[&site, &value::json(&result)?]).await.map(drop)
 }
 

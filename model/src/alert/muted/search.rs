@@ -162,16 +162,16 @@ impl<'a> LimitSearch<'a> {
 impl MutedSearch {
     /// Concludes the searches of all limits.
     ///
-    /// `known` are the sources of the last search. A source that `is_product` is a single row, so a rule without a `site`
+    /// `known` are the sources of the last search. A source that `is_managed` is a single row, so a rule without a `site`
     /// expects no value from it.
-    pub fn new(searches: &[LimitSearch<'_>], known: &LimitSources, is_product: impl Fn(&str) -> bool) -> Self {
+    pub fn new(searches: &[LimitSearch<'_>], known: &LimitSources, is_managed: impl Fn(&str) -> bool) -> Self {
         let mut result = Self::default();
         for search in searches {
             let mut expected = BTreeSet::new();
             if search.rule.site.is_none() {
                 let key = format!("{:?} {}", search.rule.recipients.rule, search.limit.field);
                 let sources = known.0.get(&key).into_iter().flatten().chain(search.suppliers());
-                expected.extend(sources.filter(|site| !is_product(site)).cloned());
+                expected.extend(sources.filter(|site| !is_managed(site)).cloned());
                 result.sources.0.insert(key, expected.clone());
             }
 

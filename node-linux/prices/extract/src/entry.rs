@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use scraper::Html;
 use serde_json::Value;
 use symphony_extract::{
+    known_fields::FIELDS,
     locale::Currency,
     money::{Doubt, Reading, StatedPrice},
-    product::FIELDS,
     text::{fold, prefix},
 };
 use symphony_model::{

@@ -92,7 +92,7 @@ pub struct Options<'a> {
 /// A product, or one of its variants.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Product {
-    /// The values of those [`FIELDS`](symphony_extract::product::FIELDS) that the page states.
+    /// The values of those [`FIELDS`](symphony_extract::known_fields::FIELDS) that the page states.
     pub fields: BTreeMap<&'static str, (Value, Source)>,
     /// The URL that the structured data gives. It may be on any host.
     pub url: Option<Url>,

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use scraper::{ElementRef, Html};
-use symphony_extract::{html::Attributes as _, locale::Locale, money, product::gtin, text::prefix};
+use symphony_extract::{html::Attributes as _, known_fields::gtin, locale::Locale, money, text::prefix};
 use symphony_model::{stock::Stock, text::Phrases};
 use url::Url;
 

@@ -14,7 +14,7 @@ mod visible;
 
 use std::time::Duration;
 
-use symphony_extract::{html::parse, locale::Settings, product::FIELDS};
+use symphony_extract::{html::parse, known_fields::FIELDS, locale::Settings};
 
 use super::*;
 

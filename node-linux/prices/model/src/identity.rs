@@ -21,7 +21,7 @@ use serde_json::Value;
 use symphony_model::{
     gtin,
     item::{Item, Money, Source},
-    run::product::Identity,
+    run::check::Identity,
     text::fold,
 };
 

@@ -101,7 +101,7 @@ impl Offers {
             let Candidate { item_id, site, price, .. } = candidate;
             by_product.entry(product).or_default().extend(price.map(|price| Offer { site, item_id, price }));
         }
-        let named_rivals = rules.iter().filter_map(|rule| rule.cheaper_than.clone()).collect();
+        let named_rivals = rules.iter().filter_map(|rule| rule.money.compared_site.clone()).collect();
         Self { by_product, matching, joined, non_competing, sellers, urls, named_rivals }
     }
 
@@ -141,7 +141,11 @@ impl Offers {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
-    use symphony_model::{alert::Rule, change::MessageKind, update::Update};
+    use symphony_model::{
+        alert::{MoneyLimits, Rule},
+        change::MessageKind,
+        update::Update,
+    };
 
     use super::*;
 
@@ -159,7 +163,10 @@ mod tests {
             price: "€100".parse().ok(),
             numbers: Numbers::from_item(&item, None),
         };
-        let rules = Rules::from_iter([Rule { cheaper_than: Some("whole".into()), ..Rule::default() }]);
+        let rules = Rules::from_iter([Rule {
+            money: MoneyLimits { compared_site: Some("whole".into()), ..MoneyLimits::default() },
+            ..Rule::default()
+        }]);
 
         for (url, alerts) in [("/a", 0), ("/b", 1)] {
             let mut update = Update::new(Vec::new(), &[], &rules, 0, 1);

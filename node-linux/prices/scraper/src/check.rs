@@ -2,7 +2,7 @@
 
 use symphony_model::{
     item::Item,
-    run::product::{ExpectedProduct, Failure, Identity, ProblemCause, ProductResult},
+    run::check::{CheckResult, Expectation, Failure, Identity, ProblemCause},
     stock::Stock,
 };
 use symphony_prices_model::identity;
@@ -13,7 +13,7 @@ const TITLE_LEN_MAX: usize = 120;
 
 /// Examines the pages of one run of a tracked product's site.
 pub(crate) struct ProductCheck {
-    expected: ExpectedProduct,
+    expected: Expectation,
     /// Whether the first page with items shows the expected product. Later pages are those of its variants, and are not
     /// compared.
     is_recognised: bool,
@@ -35,7 +35,7 @@ struct OtherProduct {
 }
 
 impl ProductCheck {
-    pub(crate) fn new(expected: ExpectedProduct) -> Self {
+    pub(crate) fn new(expected: Expectation) -> Self {
         Self {
             expected,
             is_recognised: false,
@@ -77,7 +77,7 @@ impl CrawlCheck for ProductCheck {
 
     fn finish(self: Box<Self>, end: CrawlEnd) -> Checked {
         let failure = if let Some(other) = &self.other_product {
-            Some(Failure::new(ProblemCause::OtherProduct, &other.description))
+            Some(Failure::new(ProblemCause::OtherItem, &other.description))
         } else if self.lacks_price && (!self.has_price || end.is_broken) {
             // A missing price is a failure only if no variant has one, or if the run is broken too. The items then keep
             // their stored prices.
@@ -88,12 +88,7 @@ impl CrawlCheck for ProductCheck {
 
         let other = self.other_product.map(|other| Box::new(other.identity));
         Checked {
-            result: ProductResult {
-                settings: self.expected.settings,
-                failure,
-                named_variant: end.named_variant,
-                other,
-            },
+            result: CheckResult { settings: self.expected.settings, failure, named_variant: end.named_variant, other },
             picture: self.picture.filter(|url| self.expected.wants_picture(url, end.at_ms)),
         }
     }
@@ -107,11 +102,11 @@ fn failure(cause: NoItem) -> Failure {
         NoItem::Paused => Failure::new(ProblemCause::Blocked, "it asks for a pause"),
         NoItem::Challenge => Failure::new(ProblemCause::Blocked, "it shows a test for robots"),
         NoItem::NeedsScripts => {
-            Failure::new(ProblemCause::NoProduct, "it is empty until its scripts run, so pick its price with a browser")
+            Failure::new(ProblemCause::NoItem, "it is empty until its scripts run, so pick its price with a browser")
         }
         NoItem::Missing => ProblemCause::Missing.into(),
-        NoItem::OtherSite => Failure::new(ProblemCause::NoProduct, "it leads to another website"),
-        NoItem::Empty => ProblemCause::NoProduct.into(),
+        NoItem::OtherSite => Failure::new(ProblemCause::NoItem, "it leads to another website"),
+        NoItem::Empty => ProblemCause::NoItem.into(),
     }
 }
 

@@ -14,7 +14,7 @@ mod items;
 mod tests;
 
 use symphony_extract::html::Unreadable;
-use symphony_model::run::product::ExpectedProduct;
+use symphony_model::run::check::Expectation;
 use symphony_scraper::page_reader::{CrawlCheck, LinkFilter, Page, PageReader, PageReading};
 use url::Url;
 
@@ -32,7 +32,7 @@ impl PageReader for ProductReader {
         currency_links::filter(pages, links, resolve)
     }
 
-    fn check(&self, expected: &ExpectedProduct) -> Option<Box<dyn CrawlCheck>> {
+    fn check(&self, expected: &Expectation) -> Option<Box<dyn CrawlCheck>> {
         Some(Box::new(ProductCheck::new(expected.clone())))
     }
 }

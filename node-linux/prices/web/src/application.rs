@@ -95,7 +95,7 @@ impl Application for PriceTracker {
 
     fn site_buttons(&self, site: &DefinitionView, is_managed: bool, own: Markup) -> Markup {
         let is_from_api = site.declared_by.is_empty() && site.state != State::Undefined;
-        let may_pick = is_from_api && SiteTable::from(&site.settings).product_url().is_some();
+        let may_pick = is_from_api && SiteTable::from(&site.settings).only_page().is_some();
         html! {
             @if is_managed { a.button.small href=(product_page(&site.name)) { "Product page" } }
             (own)

@@ -37,7 +37,7 @@ impl SiteManager for PriceTracker {
         cadences.follow(defined);
         for grant in grants {
             let Some(site) = defined.product(&grant.site.name) else { continue };
-            grant.product = expected.remove(&site.name);
+            grant.expectation = expected.remove(&site.name);
             grant.cadence = Some(cadences.get(database, token, &site.shop, now_ms).await?);
         }
         Ok(())

@@ -59,7 +59,7 @@ pub(crate) async fn problems(web: &WebState) -> Result<Vec<ProblemEntry>, Databa
     let entries = with_problems(web).await?.into_iter().filter_map(|product| {
         let problem = product.problem?;
         Some(ProblemEntry {
-            kind: ProblemKind::Product,
+            kind: ProblemKind::Managed,
             title: format!("{} ({})", product.title, product.shop),
             cause: problem.text,
             remedy: problem.remedy,

@@ -1,6 +1,6 @@
 //! Reads a plain table: each row with a key is an item, and each cell is stored as the file shows it.
 
-use symphony_extract::product;
+use symphony_extract::known_fields;
 use symphony_model::{
     feed::{ColumnRole, FeedSettings},
     lists::outline::ListOutline,
@@ -97,5 +97,5 @@ fn check_missing_cells(layout: &Layout, row: &Row) -> Result<(), NoItem> {
 
 /// Returns the digits of a cell, if they are a GTIN with the right check digit.
 fn valid_gtin(cell: &Cell) -> Option<String> {
-    gtin(cell).ok().flatten().filter(|number| product::gtin(number).is_some())
+    gtin(cell).ok().flatten().filter(|number| known_fields::gtin(number).is_some())
 }

@@ -9,7 +9,7 @@ use symphony_model::{
     item::Item,
     page_url::without_tracking,
     preview::ShownAmount,
-    run::product::{ExpectedProduct, ProductResult},
+    run::check::{CheckResult, Expectation},
 };
 use url::Url;
 
@@ -42,7 +42,7 @@ pub trait PageReader: Sync {
     fn link_filter(&self, pages: &[Url], links: &[&str], resolve: &dyn Fn(&str) -> Option<Url>) -> LinkFilter;
 
     /// Begins the check of one crawl. Without a check, all items are published.
-    fn check(&self, expected: &ExpectedProduct) -> Option<Box<dyn CrawlCheck>>;
+    fn check(&self, expected: &Expectation) -> Option<Box<dyn CrawlCheck>>;
 }
 
 /// No application. Only selectors find items, so the run of a site without `fields` reports that it has found none.
@@ -57,7 +57,7 @@ impl PageReader for SelectorsOnly {
         Box::new(|_, _| true)
     }
 
-    fn check(&self, _: &ExpectedProduct) -> Option<Box<dyn CrawlCheck>> {
+    fn check(&self, _: &Expectation) -> Option<Box<dyn CrawlCheck>> {
         None
     }
 }
@@ -144,7 +144,7 @@ pub struct CrawlEnd {
 /// The result of a [`CrawlCheck`].
 pub struct Checked {
     /// Becomes a part of the run's result.
-    pub result: ProductResult,
+    pub result: CheckResult,
     /// The URL of a picture, which the scraper then fetches for the leader.
     pub picture: Option<String>,
 }

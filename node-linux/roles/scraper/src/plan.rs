@@ -8,7 +8,7 @@ use regex::Regex;
 use scraper::Selector;
 use symphony_config as config;
 use symphony_config::{Field, FieldKind, Matcher, Site};
-use symphony_extract::{locale, product};
+use symphony_extract::{known_fields, locale};
 use symphony_model::{
     change::reading::PAGE_READER,
     definition::file_name,
@@ -185,7 +185,7 @@ impl SitePlan {
         };
 
         let exists =
-            |name: &str| plan.field(name).is_some() || (site.is_automatic() && product::FIELDS.contains(&name));
+            |name: &str| plan.field(name).is_some() || (site.is_automatic() && known_fields::FIELDS.contains(&name));
         for (role, name) in [("key", &site.key), ("title", &site.title)] {
             if let Some(name) = name.as_ref().filter(|name| !exists(name)) {
                 return Err(format!("{role}: there is no field {name:?}"));

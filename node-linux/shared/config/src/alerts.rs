@@ -7,7 +7,7 @@ use serde::{
     de::{Error, SeqAccess, Visitor},
 };
 use symphony_model::{
-    alert::{Event, HttpTarget, Limit, NumberLimit, Recipients, Rule, Scope, Webhook},
+    alert::{Event, HttpTarget, Limit, MoneyLimits, NumberLimit, Recipients, Rule, Scope, Webhook},
     item::Money,
     price::{PERCENTAGE, typed_percentage},
     text::fold,
@@ -85,16 +85,18 @@ impl AlertSettings {
             words: self.text.iter().flat_map(|text| text.split_whitespace()).map(fold).collect(),
             field: self.field.clone(),
             value: self.value.as_deref().map(fold),
-            price_below: self.price_below.as_ref().and_then(|limit| Limit::from_price(&limit.0)),
-            price_fell: self.price_fell.map(|fall| fall.0),
-            target: self.target.as_ref().and_then(|limit| Limit::from_price(&limit.0)),
-            price_rose: self.price_rose.map(|rise| rise.0),
             scope: Scope::Items,
-            cheaper_than: self.cheaper_than.clone(),
             changed: self.changed.clone(),
             limits: self.limits.clone(),
             silent: self.silent,
             events: events.into_iter().filter_map(|(is_set, event)| is_set.then_some(event)).collect(),
+            money: MoneyLimits {
+                below: self.price_below.as_ref().and_then(|limit| Limit::from_price(&limit.0)),
+                fell: self.price_fell.map(|fall| fall.0),
+                target: self.target.as_ref().and_then(|limit| Limit::from_price(&limit.0)),
+                rose: self.price_rose.map(|rise| rise.0),
+                compared_site: self.cheaper_than.clone(),
+            },
         }
     }
 }

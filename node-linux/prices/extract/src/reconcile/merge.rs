@@ -1,6 +1,6 @@
 //! Combines structured data with the state of scripts, OpenGraph and the visible page.
 
-use symphony_extract::product::FIELDS;
+use symphony_extract::known_fields::FIELDS;
 
 use super::{
     doubts, form_variants,

@@ -5,9 +5,9 @@ use std::cell::OnceCell;
 
 use serde_json::Value;
 use symphony_extract::{
+    known_fields::gtin,
     locale::{Currency, Locale},
     money::{self, has_currency},
-    product::gtin,
 };
 use symphony_model::{item::Reason, stock::Stock};
 use url::Url;

@@ -5,9 +5,9 @@ use std::collections::{HashMap, HashSet};
 use serde_json::Value;
 use symphony_extract::{
     html::{Deadline, Unreadable},
+    known_fields::gtin,
     locale::Locale,
     money,
-    product::gtin,
     text::prefix,
 };
 use symphony_model::item::Reason;

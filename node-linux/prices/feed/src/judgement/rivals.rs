@@ -8,7 +8,7 @@
 
 use symphony_model::lists::{
     AmountMoves, Findings,
-    outline::{ListOutline, PriceSource, Standing},
+    outline::{AmountSource, ListOutline, Standing},
 };
 
 pub(super) fn compare(before: &ListOutline, now: &ListOutline, moves: &AmountMoves, findings: &mut Findings) {
@@ -25,11 +25,11 @@ pub(super) fn compare(before: &ListOutline, now: &ListOutline, moves: &AmountMov
         }
     }
 
-    findings.report_rivals("column", &before.columns, &now.columns, moves);
+    findings.report_alternatives("column", &before.columns, &now.columns, moves);
 }
 
 /// Returns whether a column was above the price and is now below it, or the reverse. Last year's price may do that.
-fn has_changed_sides(column: &PriceSource, before: &ListOutline) -> bool {
+fn has_changed_sides(column: &AmountSource, before: &ListOutline) -> bool {
     let has_fixed_side = column.standing == Standing::Minor || before.unnamed_columns.is_some();
     let was_higher = column.find_in(&before.columns).and_then(|former| former.is_higher);
     has_fixed_side && was_higher.zip(column.is_higher).is_some_and(|(was, is)| was != is)

@@ -8,11 +8,11 @@ use symphony_model::{
     feed::ColumnRole,
     lists::{
         Findings, SheetPair,
-        outline::{PriceTerm, TermSubject},
+        outline::{AmountTerm, TermSubject},
     },
 };
 
-pub(super) fn compare(pair: &SheetPair<'_>, before: &[PriceTerm], now: &[PriceTerm], findings: &mut Findings) {
+pub(super) fn compare(pair: &SheetPair<'_>, before: &[AmountTerm], now: &[AmountTerm], findings: &mut Findings) {
     for subject in [TermSubject::Currency, TermSubject::Tax, TermSubject::Scale, TermSubject::Audience] {
         let dropped = only_in(before, now, subject);
         let added = only_in(now, before, subject);
@@ -48,12 +48,12 @@ pub(super) fn compare(pair: &SheetPair<'_>, before: &[PriceTerm], now: &[PriceTe
 }
 
 /// Returns the first of the `terms` about a subject that the `others` lack.
-fn only_in<'t>(terms: &'t [PriceTerm], others: &[PriceTerm], subject: TermSubject) -> Option<&'t PriceTerm> {
+fn only_in<'t>(terms: &'t [AmountTerm], others: &[AmountTerm], subject: TermSubject) -> Option<&'t AmountTerm> {
     terms.iter().find(|term| term.subject == subject && others.iter().all(|other| other.meaning != term.meaning))
 }
 
 /// Returns advice if the setting `currency` would win over a term, and else an empty text.
-fn remedy(SheetPair { list, now, .. }: &SheetPair<'_>, term: &PriceTerm) -> String {
+fn remedy(SheetPair { list, now, .. }: &SheetPair<'_>, term: &AmountTerm) -> String {
     match &list.settings.currency {
         Some(set) if term.subject == TermSubject::Currency && now.confirmed_currency.is_none() => {
             format!(", but the feed's `currency` is {set}")

@@ -19,7 +19,7 @@ use symphony_feed::{
 };
 use symphony_model::{
     feed::{ColumnRole, FeedSettings},
-    lists::outline::{PriceSource, Standing},
+    lists::outline::{AmountSource, Standing},
 };
 
 use self::evidence::{Evidence, count_unequal};
@@ -32,7 +32,7 @@ pub(crate) fn describe(
     first_rows: &[Row],
     settings: &FeedSettings,
     remarks: &mut Remarks,
-) -> Vec<PriceSource> {
+) -> Vec<AmountSource> {
     let headings = &layout.headings;
     let rows: Vec<_> = first_rows.iter().filter(|row| row.number > headings.row.number).collect();
     let width = layout.block_len.unwrap_or(headings.width);
@@ -53,7 +53,7 @@ pub(crate) fn describe(
 }
 
 /// Describes the column `other`, which may also be the price itself. Returns none if it is not about prices.
-fn source(layout: &Layout, rows: &[&Row], other: &Evidence, price: &Evidence) -> Option<PriceSource> {
+fn source(layout: &Layout, rows: &[&Row], other: &Evidence, price: &Evidence) -> Option<AmountSource> {
     let standing = standing::decide(other, price)?;
     let name = layout.headings.setting(other.column);
 
@@ -65,7 +65,7 @@ fn source(layout: &Layout, rows: &[&Row], other: &Evidence, price: &Evidence) ->
     } else {
         rows.iter().filter_map(|row| example(layout, row, other.column, price.column)).take(EXAMPLES_MAX).collect()
     };
-    Some(PriceSource {
+    Some(AmountSource {
         stem: stem(&name),
         name,
         standing,

@@ -15,7 +15,7 @@ use symphony_feed::{
         words::{currency_in, words},
     },
 };
-use symphony_model::lists::outline::{PriceTerm, TermSubject};
+use symphony_model::lists::outline::{AmountTerm, TermSubject};
 
 use crate::vocabulary::sentence::{is_about_prices, is_about_tax, scale_of_sentence, tax_of_sentence};
 
@@ -38,7 +38,7 @@ const LABEL_WORDS_MAX: usize = 4;
 /// The statements of a sheet, each once.
 #[derive(Debug, Default)]
 pub(crate) struct Terms {
-    pub(crate) list: Vec<PriceTerm>,
+    pub(crate) list: Vec<AmountTerm>,
     currencies: Vec<Sign>,
     /// The first and the latest notes, until they are read.
     notes: Vec<String>,
@@ -136,7 +136,7 @@ impl Terms {
     fn insert(&mut self, subject: TermSubject, meaning: &str, text: &str) -> bool {
         let is_new = self.list.len() < TERMS_MAX && self.list.iter().all(|term| term.meaning != meaning);
         if is_new {
-            self.list.push(PriceTerm {
+            self.list.push(AmountTerm {
                 subject,
                 meaning: meaning.to_owned(),
                 quote: format!("{text:.QUOTE_LEN_MAX$}"),

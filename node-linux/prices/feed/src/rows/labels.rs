@@ -1,6 +1,6 @@
 //! Reads the article number and the EAN of an offer. Offers are matched by them, so a damaged one is left out.
 
-use symphony_extract::product;
+use symphony_extract::known_fields;
 use symphony_feed::{
     cell::Row,
     columns::layout::Layout,
@@ -21,7 +21,7 @@ pub(super) fn read<'r>(layout: &Layout, row: &'r Row, article: &mut Article<'r>)
     }
     match layout.cell(row, ColumnRole::Gtin).map(gtin) {
         Some(Ok(Some(number))) => {
-            article.doubt_if(product::gtin(&number).is_none(), doubts::CHECK_DIGIT);
+            article.doubt_if(known_fields::gtin(&number).is_none(), doubts::CHECK_DIGIT);
             article.fields.insert("gtin", Field::Text(number.into()));
         }
         Some(Err(_)) => article.doubts.push(Doubt::DAMAGED_GTIN),

@@ -80,8 +80,8 @@ impl OfferMove {
         match event {
             Event::PriceBelow => price_rule::crossing_limit(rule).is_some_and(|limit| prices.crosses(&limit)),
             Event::Target => price_rule::target_limit(rule).is_some_and(|target| prices.meets(&target)),
-            Event::PriceFell => rule.price_fell.is_some_and(|least| prices.has_fallen_by(least)),
-            Event::PriceRose => prices.rise.zip(rule.price_rose).is_some_and(|(rise, least)| rise >= least),
+            Event::PriceFell => rule.money.fell.is_some_and(|least| prices.has_fallen_by(least)),
+            Event::PriceRose => prices.rise.zip(rule.money.rose).is_some_and(|(rise, least)| rise >= least),
             Event::AnyFall => is_wanted && prices.is_new_fall(),
             Event::BackInStock => is_wanted && self.is_back_in_stock(rule),
             Event::OutOfStock => is_wanted && self.has_sold_out(),

@@ -13,13 +13,13 @@ pub(crate) const PER_VARIANT: [Event; 3] = [Event::PriceBelow, Event::PriceFell,
 
 /// Returns the limit below which a price reaches the target.
 pub(super) fn target_limit(rule: &Rule) -> Option<Limit> {
-    rule.target.as_ref().map(|target| limit_of_target(rule, target))
+    rule.money.target.as_ref().map(|target| limit_of_target(rule, target))
 }
 
 /// Returns the limit of [`Event::PriceBelow`]. For a tracked product, the watchlist shows this limit as the target, so it
 /// is reached like one.
 pub(super) fn crossing_limit(rule: &Rule) -> Option<Limit> {
-    let limit = rule.price_below.as_ref()?;
+    let limit = rule.money.below.as_ref()?;
     Some(match rule.scope {
         Scope::Items => limit.clone(),
         Scope::Watch => limit.inclusive(),
@@ -41,7 +41,7 @@ pub(crate) fn decides_per_product(rule: &Rule, event: Event) -> bool {
 
 /// Returns whether a change raises [`Event::Cheaper`]: another site has become cheaper than the rule's rival.
 pub(super) fn is_rival_undercut(rule: &Rule, change: &Change) -> bool {
-    let Some(rival) = &rule.cheaper_than else { return false };
+    let Some(rival) = &rule.money.compared_site else { return false };
     let undercuts_rival = change.values.undercuts.iter().any(|offer| offer.site == *rival);
     let has_rival_become_dearer = change.site == *rival && !change.values.undercut_by.is_empty();
     undercuts_rival || has_rival_become_dearer
@@ -51,7 +51,7 @@ pub(super) fn is_rival_undercut(rule: &Rule, change: &Change) -> bool {
 mod tests {
     use serde_json::{Value, json};
     use symphony_model::{
-        alert::Examined,
+        alert::{Examined, MoneyLimits},
         change::{ChangeKind, ChangedValues},
         item::{Item, Money},
     };
@@ -78,7 +78,11 @@ mod tests {
     fn the_limit_of_a_tracked_product_is_reached_at_its_amount_except_for_a_webhook() {
         let price_below = Limit::from_price(&"200 EUR".parse().unwrap());
         for scope in [Scope::OwnItems, Scope::WholeSite] {
-            let mut rule = Rule { price_below: price_below.clone(), scope, ..Rule::default() };
+            let mut rule = Rule {
+                scope,
+                money: MoneyLimits { below: price_below.clone(), ..MoneyLimits::default() },
+                ..Rule::default()
+            };
             let fires = |rule: &Rule, new| !events(rule, ChangeKind::Changed, priced("€249"), priced(new)).is_empty();
             assert!(fires(&rule, "€200") && !fires(&rule, "€200.01"));
 
@@ -89,7 +93,10 @@ mod tests {
 
     #[test]
     fn a_limit_fires_when_it_is_crossed_in_its_own_currency() {
-        let rule = Rule { price_below: Limit::from_price(&"200 EUR".parse().unwrap()), ..Rule::default() };
+        let rule = Rule {
+            money: MoneyLimits { below: Limit::from_price(&"200 EUR".parse().unwrap()), ..MoneyLimits::default() },
+            ..Rule::default()
+        };
         let fires = |old, new| events(&rule, ChangeKind::Changed, priced(old), priced(new)) == [Event::PriceBelow];
         assert!(fires("€249", "€199.99") && fires("€200", "€199") && fires("", "€1") && fires("$100", "€100"));
         assert!(!fires("€249", "€200") && !fires("€199", "€150") && !fires("€249", "$100") && !fires("€249", ""));
@@ -101,7 +108,7 @@ mod tests {
     #[test]
     fn a_fall_is_measured_exactly() {
         let fires = |least, old, new| {
-            let rule = Rule { price_fell: Some(least), ..Rule::default() };
+            let rule = Rule { money: MoneyLimits { fell: Some(least), ..MoneyLimits::default() }, ..Rule::default() };
             events(&rule, ChangeKind::Changed, priced(old), priced(new)) == [Event::PriceFell]
         };
         assert!(fires(1000, "€0.70", "€0.63") && fires(0, "€1000", "€999.99"));

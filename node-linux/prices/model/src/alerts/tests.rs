@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use symphony_model::{
-    alert::{Event, Limit, Rule, Rules, Watch},
+    alert::{Event, Limit, MoneyLimits, Rule, Rules, Watch},
     change::{
         ItemState, MessageKind,
         reading::{Cause, ItemReading},
@@ -58,10 +58,13 @@ fn euros(amount: &str) -> Value {
 /// Applies a state under a rule that reports everything, and prices below 9 EUR.
 fn judged(old: Option<Item>, new: Item, reading: ItemReading) -> Judged {
     let rule = Rule {
-        price_below: Limit::from_price(&"9 EUR".parse().unwrap()),
-        price_fell: Some(0),
         changed: vec!["*".into()],
         events: vec![Event::New, Event::OutOfStock, Event::BackInStock],
+        money: MoneyLimits {
+            below: Limit::from_price(&"9 EUR".parse().unwrap()),
+            fell: Some(0),
+            ..MoneyLimits::default()
+        },
         ..Rule::default()
     };
     let rules = Rules::from_iter([rule]);

@@ -19,10 +19,10 @@
 
 use symphony_model::{
     alert::{Event, Limit, Rule, Scope},
+    change::step::{AmountStep, StepKind},
     change::{Change, ChangeKind, ChangedValues},
     item::Money,
-    price::{PriceStep, StepKind},
-    run::product::ProblemCause,
+    run::check::ProblemCause,
     stock::Stock,
     update::Raised,
 };
@@ -211,7 +211,7 @@ impl Product {
     }
 
     /// Lets the [`PriceVerdict`] decide which falls of the move to the next `step` are events.
-    fn judge(&self, prices: PriceMove, step: &PriceStep, rule: &Rule, check: &Check<'_>) -> PriceMove {
+    fn judge(&self, prices: PriceMove, step: &AmountStep, rule: &Rule, check: &Check<'_>) -> PriceMove {
         if self.history.would_ignore(step) {
             // An ignored price raises no event about prices.
             return PriceMove::default();
@@ -226,7 +226,7 @@ impl Product {
         }
 
         let recent = history.recent_range(step.at_ms);
-        let target = rule.target.as_ref().map(Limit::price);
+        let target = rule.money.target.as_ref().map(Limit::price);
         // Whether a price is a deal does not depend on how long prices were observed.
         let seen_ms = 0;
         let told = self.baseline.told_deal.as_ref();
@@ -237,7 +237,7 @@ impl Product {
     }
 
     /// Returns whether the next `step` makes a product buyable that has shown no price, whatever its page says of the stock.
-    fn gets_price(&self, step: &PriceStep, cause: &Change, check: &Check<'_>) -> bool {
+    fn gets_price(&self, step: &AmountStep, cause: &Change, check: &Check<'_>) -> bool {
         if step.kind != StepKind::Offered || step.price.is_none() {
             return false;
         }

@@ -6,7 +6,7 @@ use symphony_model::{
     alert::Limit,
     run::{
         RunResult,
-        product::{Failure, ProblemCause},
+        check::{Failure, ProblemCause},
     },
     update::Raised,
 };
@@ -23,17 +23,17 @@ use super::{
 impl Product {
     /// Returns whether the result of a run confirms that the product's page is missing. Its items are gone then.
     pub fn is_confirmed_missing_by(&self, site: &TrackedSite, started_at_ms: i64, result: &RunResult) -> bool {
-        let next = result.product_failure().map(|failure| FailedCheck::new(failure, site, started_at_ms, result));
+        let next = result.check_failure().map(|failure| FailedCheck::new(failure, site, started_at_ms, result));
         self.summary.failing.as_ref().zip(next).is_some_and(|(failing, next)| failing.is_missing_again(&next))
     }
 
     /// Applies a check, and the lost ones before it. Returns their alerts, the oldest first.
     pub fn check(&mut self, check: &Check<'_>) -> Vec<Raised> {
         self.note_interval_and_target(check);
-        self.baseline.other = check.result.product.as_ref().and_then(|result| result.other.clone());
-        match check.result.product_failure() {
+        self.baseline.other = check.result.check.as_ref().and_then(|result| result.other.clone());
+        match check.result.check_failure() {
             Some(failure) => self.check_unread_page(failure, check),
-            None if check.items.is_empty() => self.check_unread_page(ProblemCause::NoProduct.into(), check),
+            None if check.items.is_empty() => self.check_unread_page(ProblemCause::NoItem.into(), check),
             None => self.check_page(check),
         }
     }
@@ -128,7 +128,7 @@ impl Product {
     fn note_interval_and_target(&mut self, check: &Check<'_>) {
         self.summary.every_ms = check.result.interval_ms();
 
-        let target = check.rule.and_then(|rule| rule.target.as_ref()).map(Limit::price);
+        let target = check.rule.and_then(|rule| rule.money.target.as_ref()).map(Limit::price);
         if target != self.baseline.target {
             // The price that was told may have been a deal only by the old target.
             if self.baseline.target.is_some() {

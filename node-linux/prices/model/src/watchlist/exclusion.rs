@@ -9,7 +9,7 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use symphony_model::{item::Money, price::PriceStep};
+use symphony_model::{change::step::AmountStep, item::Money};
 
 /// A doubted price is passing if a trusted one replaces it within this time. That covers two weekly checks.
 const PASSING_WITHIN_MS: i64 = 15 * 24 * 3_600_000;
@@ -29,7 +29,7 @@ pub struct IgnoredPrice {
 }
 
 impl IgnoredPrice {
-    pub(super) fn covers(&self, step: &PriceStep) -> bool {
+    pub(super) fn covers(&self, step: &AmountStep) -> bool {
         step.has_price(Some(&self.price)) && (step.at_ms <= self.until_ms || step.is_doubted)
     }
 
@@ -49,17 +49,17 @@ impl IgnoredPrice {
 
 /// Returns the steps that count with their places, the oldest first. `next` is the step that is about to follow them.
 pub(super) fn counted<'a>(
-    steps: &'a [PriceStep],
-    next: Option<&PriceStep>,
+    steps: &'a [AmountStep],
+    next: Option<&AmountStep>,
     ignored: &[IgnoredPrice],
-) -> Vec<(usize, &'a PriceStep)> {
-    let is_ignored = |step: &PriceStep| ignored.iter().any(|it| it.covers(step));
-    let is_trusted = |step: &PriceStep| step.price.is_some() && !step.is_doubted;
+) -> Vec<(usize, &'a AmountStep)> {
+    let is_ignored = |step: &AmountStep| ignored.iter().any(|it| it.covers(step));
+    let is_trusted = |step: &AmountStep| step.price.is_some() && !step.is_doubted;
 
     let mut counted = Vec::with_capacity(steps.len());
     let mut next_trusted = next.filter(|next| is_trusted(next));
     for (place, step) in steps.iter().enumerate().rev().filter(|(_, step)| !is_ignored(step)) {
-        let is_replaced_by = |later: &PriceStep| {
+        let is_replaced_by = |later: &AmountStep| {
             !later.has_price(step.price.as_ref()) && later.at_ms.saturating_sub(step.at_ms) <= PASSING_WITHIN_MS
         };
         let is_passing = step.is_doubted && next_trusted.is_some_and(is_replaced_by);
@@ -78,7 +78,7 @@ pub(super) fn counted<'a>(
 ///
 /// They reach back to the first price that is nearer to the right one. If the price of a mount was read as €120 and €110, and
 /// the telescope costs €410, both were misread. If €100 was followed by a misread €5, the €100 stays.
-pub(super) fn misread_like<'a>(steps: &'a [PriceStep], wrong: &Money, right: &Money) -> Vec<&'a Money> {
+pub(super) fn misread_like<'a>(steps: &'a [AmountStep], wrong: &Money, right: &Money) -> Vec<&'a Money> {
     let is_nearer_to_wrong = |price: &&Money| match (ratio(price, wrong), ratio(price, right)) {
         (Some(to_wrong), Some(to_right)) => to_wrong < to_right,
         (Some(_), None) => true,

@@ -4,7 +4,7 @@ use symphony_model::{
     alert::Rule,
     change::Change,
     item::Item,
-    run::{RunResult, product::SettingsHashes},
+    run::{RunResult, check::SettingsHashes},
 };
 
 use super::site::TrackedSite;
@@ -41,7 +41,7 @@ pub struct StoredFacts {
 impl Check<'_> {
     /// Returns the settings with which the scraper has read the page. The results of release 0.2.1 name none.
     pub(super) fn settings(&self) -> Option<SettingsHashes> {
-        self.result.product.as_ref().map(|result| result.settings)
+        self.result.check.as_ref().map(|result| result.settings)
     }
 
     pub(super) fn item(&self, id: &str) -> Option<&Item> {

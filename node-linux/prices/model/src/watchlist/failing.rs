@@ -11,7 +11,7 @@
 use serde::{Deserialize, Serialize};
 use symphony_model::run::{
     RunResult,
-    product::{Failure, ProblemCause},
+    check::{Failure, ProblemCause},
 };
 
 use super::site::TrackedSite;

@@ -7,8 +7,8 @@
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use symphony_model::{
+    change::step::{AmountStep, StepKind},
     item::Money,
-    price::{PriceStep, StepKind},
 };
 
 use super::{
@@ -35,7 +35,7 @@ const HOUR_MS: i64 = 3_600_000;
 #[serde(default)]
 pub struct History {
     /// The oldest first.
-    pub steps: Vec<PriceStep>,
+    pub steps: Vec<AmountStep>,
     /// Number of the steps that had ended when the target was set.
     pub(super) before_target: usize,
     /// For the latest steps, the id of the last change that each rests on. The steps of release 0.2.2 have none.
@@ -100,8 +100,8 @@ impl History {
     }
 
     /// Adds a step, unless it repeats the last one.
-    fn push(&mut self, step: PriceStep, change_id: i64) {
-        let is_repeated = |last: &&mut PriceStep| last.kind == step.kind && last.has_price(step.price.as_ref());
+    fn push(&mut self, step: AmountStep, change_id: i64) {
+        let is_repeated = |last: &&mut AmountStep| last.kind == step.kind && last.has_price(step.price.as_ref());
         if let Some(last) = self.steps.last_mut().filter(is_repeated) {
             last.is_doubted &= step.is_doubted;
             return;
@@ -124,7 +124,7 @@ impl History {
     }
 
     /// Keeps the last price ignored if the next step has the same price. Such a step only changes the stock.
-    fn keep_ignoring(&mut self, next: &PriceStep) {
+    fn keep_ignoring(&mut self, next: &AmountStep) {
         let Some(last) = self.steps.iter().rfind(|step| step.price.is_some()) else { return };
         for ignored in self.ignored.iter_mut().filter(|ignored| ignored.covers(last)) {
             if next.has_price(Some(&ignored.price)) {
@@ -144,7 +144,7 @@ impl History {
     }
 
     /// Removes the latest price, unless the correcting `step` confirms it. Ignores the prices that were misread like it.
-    fn remove_misread(&mut self, step: &PriceStep) {
+    fn remove_misread(&mut self, step: &AmountStep) {
         let Some(wrong) = self.price().cloned().filter(|price| !step.has_price(Some(price))) else { return };
         while self.steps.pop_if(|last| last.price.is_none() || last.has_price(Some(&wrong))).is_some() {
             self.change_ids.pop();
@@ -173,11 +173,11 @@ impl History {
     }
 
     /// Returns whether the next step has an ignored price, or only continues one.
-    pub(super) fn would_ignore(&self, next: &PriceStep) -> bool {
+    pub(super) fn would_ignore(&self, next: &AmountStep) -> bool {
         self.is_ignored(next) || (self.is_price_ignored() && next.has_price(self.price()))
     }
 
-    fn is_ignored(&self, step: &PriceStep) -> bool {
+    fn is_ignored(&self, step: &AmountStep) -> bool {
         self.ignored.iter().any(|ignored| ignored.covers(step))
     }
 
@@ -199,16 +199,16 @@ impl History {
     }
 
     /// Returns the prices with which the events of a webhook compare the `next` step: all.
-    pub(super) fn all_before(&self, next: &PriceStep) -> EarlierPrices<'_> {
+    pub(super) fn all_before(&self, next: &AmountStep) -> EarlierPrices<'_> {
         self.earlier_prices(self.steps.iter().enumerate().collect(), next)
     }
 
     /// Returns the prices with which an alert for people compares the `next` step: those that count.
-    pub(super) fn counted_before(&self, next: &PriceStep) -> EarlierPrices<'_> {
+    pub(super) fn counted_before(&self, next: &AmountStep) -> EarlierPrices<'_> {
         self.earlier_prices(exclusion::counted(&self.steps, Some(next), &self.ignored), next)
     }
 
-    fn earlier_prices<'a>(&self, steps: Vec<(usize, &'a PriceStep)>, next: &PriceStep) -> EarlierPrices<'a> {
+    fn earlier_prices<'a>(&self, steps: Vec<(usize, &'a AmountStep)>, next: &AmountStep) -> EarlierPrices<'a> {
         let mut earlier = EarlierPrices::default();
         for (place, step) in steps.into_iter().rev() {
             earlier.last_known = earlier.last_known.or(step.price.as_ref());
@@ -221,7 +221,7 @@ impl History {
     }
 
     /// Returns the steps that count, without a last one that says that the product is gone.
-    pub fn drawn_steps(&self) -> Vec<PriceStep> {
+    pub fn drawn_steps(&self) -> Vec<AmountStep> {
         let mut steps: Vec<_> = self.counted().into_iter().cloned().collect();
         steps.pop_if(|last| last.kind == StepKind::Gone);
         steps
@@ -229,7 +229,7 @@ impl History {
 
     /// Returns the last `count` [drawn steps](Self::drawn_steps) of a history in its stored form. Only its end is parsed:
     /// whether a step counts depends on no earlier one.
-    pub fn latest_drawn_steps(json: &str, count: usize) -> serde_json::Result<Vec<PriceStep>> {
+    pub fn latest_drawn_steps(json: &str, count: usize) -> serde_json::Result<Vec<AmountStep>> {
         let StoredSteps { steps, ignored } = serde_json::from_str(json)?;
         let latest = steps.iter().skip(steps.len().saturating_sub(count + SPARE_STEPS));
         let steps = latest.map(|step| serde_json::from_str(step.get())).collect::<Result<_, _>>()?;
@@ -240,7 +240,7 @@ impl History {
     }
 
     /// Returns the steps that count, the oldest first.
-    pub fn counted(&self) -> Vec<&PriceStep> {
+    pub fn counted(&self) -> Vec<&AmountStep> {
         exclusion::counted(&self.steps, None, &self.ignored).into_iter().map(|(_, step)| step).collect()
     }
 

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use symphony_model::{
+    change::step::{AmountStep, StepKind},
     change::{Change, ChangeKind},
     item::{Doubt, Item, Money, Reason},
-    price::{PriceStep, StepKind},
     stock::{self, Stock},
 };
 use url::Url;
@@ -150,12 +150,12 @@ pub(super) fn is_about_other_offer(doubt: &Doubt) -> bool {
 }
 
 /// Returns the step of an offer. Without one, the product is gone.
-pub(super) fn step(offer: Option<&ProductOffer>, at_ms: i64) -> PriceStep {
+pub(super) fn step(offer: Option<&ProductOffer>, at_ms: i64) -> AmountStep {
     let kind = match offer {
         Some(offer) if offer.is_sold_out => StepKind::SoldOut,
         Some(_) => StepKind::Offered,
         None => StepKind::Gone,
     };
     let price = offer.and_then(|offer| offer.price.clone());
-    PriceStep { at_ms, price, kind, is_doubted: offer.is_some_and(|offer| offer.is_doubted) }
+    AmountStep { at_ms, price, kind, is_doubted: offer.is_some_and(|offer| offer.is_doubted) }
 }

@@ -18,7 +18,7 @@ mod tests;
 
 use std::collections::BTreeSet;
 
-use symphony_model::{item::Money, notice::Phase, run::product::ProblemCause};
+use symphony_model::{item::Money, notice::Phase, run::check::ProblemCause};
 
 pub(super) use self::record::OutageKind;
 pub use self::record::{Outage, OutageId};

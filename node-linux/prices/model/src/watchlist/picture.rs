@@ -6,7 +6,7 @@
 
 use serde::{Deserialize, Serialize};
 use symphony_model::{
-    run::product::{PICTURE_WAIT_MAX_MS, is_same_picture},
+    run::check::{PICTURE_WAIT_MAX_MS, is_same_picture},
     text::fnv,
 };
 
@@ -49,7 +49,7 @@ impl Product {
 
 #[cfg(test)]
 mod tests {
-    use symphony_model::run::product::ExpectedProduct;
+    use symphony_model::run::check::Expectation;
 
     use super::*;
 
@@ -58,7 +58,7 @@ mod tests {
     fn wants(product: &Product, url: &str, now_ms: i64) -> bool {
         let picture_source = product.baseline.picture_source.clone();
         let picture_retry_at_ms = product.picture_retry_at_ms();
-        ExpectedProduct { picture_source, picture_retry_at_ms, ..ExpectedProduct::default() }.wants_picture(url, now_ms)
+        Expectation { picture_source, picture_retry_at_ms, ..Expectation::default() }.wants_picture(url, now_ms)
     }
 
     #[test]

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use symphony_model::{
     item::Money,
-    run::product::{Failure, ProblemCause},
+    run::check::{Failure, ProblemCause},
 };
 
 /// Why no alert can come for a product, and what helps.
@@ -44,7 +44,7 @@ impl From<&Failure> for ProductProblem {
                 "The shop answers that the page is not found",
                 "If the product has moved, give it its new address on its page. Otherwise remove it, or wait for its return.",
             ),
-            ProblemCause::NoProduct => (
+            ProblemCause::NoItem => (
                 "The address shows a list, or no product that Symphony can read",
                 "Open it in the shop. If the product is still there, pick its price. If it has moved, give it its new address.",
             ),
@@ -52,7 +52,7 @@ impl From<&Failure> for ProductProblem {
                 ("The page shows no price that Symphony can read", "Pick the price from the page.")
             }
             ProblemCause::PickLost => ("The amount that you picked is no longer the price", "Pick the price again."),
-            ProblemCause::OtherProduct => (
+            ProblemCause::OtherItem => (
                 "The address shows another product",
                 "That price is not stored. If only the title is new, press “This is the same product” on the product’s page. \
                  If it is the successor, track that instead.",

@@ -9,7 +9,7 @@ use symphony_model::{
     gtin,
     health::{CheckOutcome, SiteChecks},
     item::{Item, Money},
-    run::product::{ExpectedProduct, Identity, ProblemCause, SettingsHashes},
+    run::check::{Expectation, Identity, ProblemCause, SettingsHashes},
 };
 
 use super::{
@@ -139,8 +139,8 @@ pub struct ProductBaseline {
 
 impl Product {
     /// Returns what the next check should find.
-    pub fn expected(&self, site: &TrackedSite) -> ExpectedProduct {
-        ExpectedProduct {
+    pub fn expected(&self, site: &TrackedSite) -> Expectation {
+        Expectation {
             identity: self.baseline.identity.clone().filter(|_| self.is_expected_at(site.hashes.address)),
             settings: site.hashes,
             is_correction: self.is_corrected_by(site.hashes),
@@ -157,7 +157,7 @@ impl Product {
 
     /// Lets the next check accept whichever product it finds, if the last one has found another.
     pub fn accept_successor(&mut self) {
-        if self.summary.cause() == Some(ProblemCause::OtherProduct) {
+        if self.summary.cause() == Some(ProblemCause::OtherItem) {
             self.baseline.settings = None;
             self.baseline.confirmed_address = None;
         }

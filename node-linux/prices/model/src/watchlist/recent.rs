@@ -10,8 +10,8 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use symphony_model::{
+    change::step::{AmountStep, StepKind},
     item::Money,
-    price::{PriceStep, StepKind},
 };
 
 /// The period from which the usual price is computed.
@@ -76,7 +76,7 @@ impl Gap {
 impl RecentPrices {
     /// Returns the prices of the 90 days up to `end_ms`; none if the product could not be bought in this currency.
     /// `steps` are those that count, each with its end.
-    pub(super) fn new(steps: &[(&PriceStep, i64)], gaps: &[Gap], currency: &str, end_ms: i64) -> Option<Self> {
+    pub(super) fn new(steps: &[(&AmountStep, i64)], gaps: &[Gap], currency: &str, end_ms: i64) -> Option<Self> {
         let start_ms = end_ms.saturating_sub(RECENT_MS);
         let seen_between = |from_ms: i64, until_ms: i64| {
             let from_ms = from_ms.max(start_ms);
@@ -127,7 +127,7 @@ impl RecentPrices {
 }
 
 /// Returns whether the product was sold out at prices in this currency, and then had its very first offer at none of them.
-fn has_returned_at_other_price(steps: &[(&PriceStep, i64)], currency: &str) -> bool {
+fn has_returned_at_other_price(steps: &[(&AmountStep, i64)], currency: &str) -> bool {
     let mut sold_out_prices = Vec::new();
     for (step, _) in steps {
         let Some(price) = &step.price else { continue };

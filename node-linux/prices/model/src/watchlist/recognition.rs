@@ -5,7 +5,7 @@ use symphony_model::{
     item::{Item, Money, Source},
     run::{
         RunResult,
-        product::{Failure, Identity, ProblemCause, ProductResult},
+        check::{CheckResult, Failure, Identity, ProblemCause},
     },
 };
 
@@ -27,7 +27,7 @@ impl Product {
     /// Usually an item that the run has not read stays. But if the run has accepted whichever product it found, such items
     /// are those of the former product. If the product has moved, they are those of its old page.
     pub fn items_to_retire<'a>(&self, result: &'a RunResult) -> Vec<&'a String> {
-        let has_accepted_any = self.baseline.settings.is_none() && result.product_failure().is_none();
+        let has_accepted_any = self.baseline.settings.is_none() && result.check_failure().is_none();
         if !has_accepted_any && !self.is_read_at_confirmed_address(result) {
             return Vec::new();
         }
@@ -49,17 +49,17 @@ impl Product {
         if let Some(label) = &self.baseline.wanted_variant {
             // An unmatched label is kept as the id. No item has it, so the variant is reported as gone.
             let id = variant_label::find(label, items).map_or(label, |item| &item.id);
-            return (result.product_failure().is_none() && !items.is_empty()).then_some(id);
+            return (result.check_failure().is_none() && !items.is_empty()).then_some(id);
         }
         // The variants at a new address have no changes from which the history could be derived.
         let is_open = !self.baseline.is_variant_settled && self.baseline.confirmed_address.is_none();
-        let result = result.product.as_ref().filter(|_| is_open)?;
+        let result = result.check.as_ref().filter(|_| is_open)?;
         result.named_variant.as_ref().or_else(|| Some(&offer::named_by(&site.url, items)?.id))
     }
 
     /// Notes which product a check has read. A successor begins a history of its own.
     pub(super) fn recognise(&mut self, check: &Check<'_>) {
-        let Some(result) = &check.result.product else { return };
+        let Some(result) = &check.result.check else { return };
         let is_verified = self.is_verified_by(check);
         let seen = identity::from_items(check.items);
         match &mut self.baseline.identity {
@@ -120,7 +120,7 @@ impl Product {
         Err(cause.into())
     }
 
-    fn begin_successor(&mut self, identity: Identity, result: &ProductResult) {
+    fn begin_successor(&mut self, identity: Identity, result: &CheckResult) {
         let last_change_id = self.log().end();
         self.history = History::default();
         self.summary.offer = None;
@@ -133,7 +133,7 @@ impl Product {
     }
 
     /// Returns whether new settings have ended the choice of a variant.
-    fn is_variant_void(&self, check: &Check<'_>, result: &ProductResult) -> bool {
+    fn is_variant_void(&self, check: &Check<'_>, result: &CheckResult) -> bool {
         // A picked price makes the variants one item.
         let is_missing = self.offer_among(check.items).is_none();
         match self.baseline.settings {
@@ -143,7 +143,7 @@ impl Product {
         }
     }
 
-    fn take_named_variant(&mut self, result: &ProductResult) {
+    fn take_named_variant(&mut self, result: &CheckResult) {
         self.summary.variant.clone_from(&result.named_variant);
         self.baseline.is_variant_settled = self.summary.variant.is_some();
         self.log().keep_history();

@@ -6,7 +6,7 @@
 
 use std::collections::HashSet;
 
-use symphony_model::{change::Change, item::Item, run::product::ProblemCause};
+use symphony_model::{change::Change, item::Item, run::check::ProblemCause};
 
 use super::{
     check_log::{CheckLog, Effect, LoggedCheck, split_after, split_into_checks},

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use symphony_model::{
     item::Money,
-    run::{RunResult, product::ProblemCause},
+    run::{RunResult, check::ProblemCause},
 };
 
 use super::{
@@ -23,7 +23,7 @@ const QUESTION_MEMORY_MS: i64 = 7 * 24 * 3_600_000;
 impl Product {
     /// Takes the user's answer that the other product, which the last check has found, is this one. The history goes on.
     pub fn confirm_same(&mut self, address: u32) {
-        if self.summary.cause() != Some(ProblemCause::OtherProduct) {
+        if self.summary.cause() != Some(ProblemCause::OtherItem) {
             return;
         }
         match (&mut self.baseline.identity, self.baseline.other.clone()) {
@@ -43,7 +43,7 @@ impl Product {
     /// Returns whether a result is the first to read the product at the address that the user has confirmed. That completes a
     /// move to a new address, or the answer "same product".
     pub fn is_read_at_confirmed_address(&self, result: &RunResult) -> bool {
-        let found = result.product.as_ref().filter(|found| found.failure.is_none());
+        let found = result.check.as_ref().filter(|found| found.failure.is_none());
         found.is_some_and(|found| self.baseline.confirmed_address == Some(found.settings.address))
     }
 
@@ -84,7 +84,7 @@ impl Product {
 
     /// Follows the variant that a confirmed address names, unless the user's own choice holds.
     pub(super) fn adopt_variant_of_address(&mut self, check: &Check<'_>) {
-        let Some(result) = check.result.product.as_ref().filter(|_| self.is_read_at_confirmed_address(check.result))
+        let Some(result) = check.result.check.as_ref().filter(|_| self.is_read_at_confirmed_address(check.result))
         else {
             return;
         };

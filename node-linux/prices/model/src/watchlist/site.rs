@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use symphony_model::{
     definition::{Definition, Kind, SiteTable, State},
     page_url,
-    run::product::SettingsHashes,
+    run::check::SettingsHashes,
     text::fnv,
 };
 
@@ -53,7 +53,7 @@ impl TrackedSite {
     /// Returns the product of a site that is about to be added.
     pub fn from_settings(name: &str, settings: &Value) -> Option<Self> {
         let table = SiteTable::from(settings);
-        let url = table.product_url()?;
+        let url = table.only_page()?;
         let url_key = page_url::key(&url);
 
         // These decide which amount is the price. Their hash is stored, so another order would look like a new pick.

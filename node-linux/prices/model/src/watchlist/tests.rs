@@ -7,13 +7,13 @@ use std::collections::HashMap;
 
 use serde_json::{Value, json};
 use symphony_model::{
-    alert::{Event, Limit, Rule, Rules, Scope},
+    alert::{Event, Limit, MoneyLimits, Rule, Rules, Scope},
     change::{Change, ChangeKind, ChangedValues, MessageKind},
     health::Health,
     item::{Item, Money},
     run::{
         RunResult,
-        product::{ProblemCause, ProductResult},
+        check::{CheckResult, ProblemCause},
     },
     update::Update,
 };
@@ -51,7 +51,10 @@ impl Tracked {
     }
 
     fn with_target(target: &str) -> Self {
-        Self::with(Rule { target: Limit::from_price(&money(target)), ..Rule::default() })
+        Self::with(Rule {
+            money: MoneyLimits { target: Limit::from_price(&money(target)), ..MoneyLimits::default() },
+            ..Rule::default()
+        })
     }
 
     /// Checks a page with a price for each variant. `!` marks one that is sold out.
@@ -132,9 +135,9 @@ impl Tracked {
     }
 
     fn result(&self, cause: Option<ProblemCause>) -> RunResult {
-        let product = Some(ProductResult { failure: cause.map(Into::into), ..ProductResult::default() });
+        let product = Some(CheckResult { failure: cause.map(Into::into), ..CheckResult::default() });
         let finished_at_ms = self.now_ms + DAY_MS;
-        RunResult { finished_at_ms, next_at_ms: Some(finished_at_ms + DAY_MS), product, ..RunResult::default() }
+        RunResult { finished_at_ms, next_at_ms: Some(finished_at_ms + DAY_MS), check: product, ..RunResult::default() }
     }
 
     fn check(&mut self, result: &RunResult) -> Vec<Event> {
@@ -191,7 +194,7 @@ fn a_target_reports_its_crossing_and_each_new_low() {
 fn a_new_target_does_not_count_earlier_lows_as_reported() {
     let mut rug = Tracked::with_target("€40");
     assert!(rug.reported(&["€50", "€80"]).is_empty());
-    rug.rule.target = Limit::from_price(&money("€90"));
+    rug.rule.money.target = Limit::from_price(&money("€90"));
     assert_eq!(rug.reported(&["€80", "€60"]), ["€60"]);
 }
 
@@ -206,7 +209,11 @@ fn for_a_webhook_a_flapping_cent_is_one_fall_and_a_repeated_sale_is_two() {
 #[test]
 fn any_variant_is_the_cheapest_in_stock() {
     let events = vec![Event::AnyFall, Event::BackInStock];
-    let mut rug = Tracked::with(Rule { events, price_rose: Some(0), ..Rule::default() });
+    let mut rug = Tracked::with(Rule {
+        events,
+        money: MoneyLimits { rose: Some(0), ..MoneyLimits::default() },
+        ..Rule::default()
+    });
     assert!(rug.reported(&["!€50 €70 €100", "!€40 €70 €90", "!€40 €70 !€90", "!€40 €70 €90"]).is_empty());
     assert_eq!(rug.sees("€40 €70 €90"), [Event::AnyFall]);
     assert_eq!(rug.sees("!€40 €70 €90"), [Event::PriceRose]);
@@ -436,7 +443,7 @@ fn a_product_that_was_stored_after_a_redirect_is_a_stranger() {
 fn another_currency_is_told_once_for_each_target() {
     let mut rug = Tracked::with_target("€90");
     for (target, page, is_told) in [("€90", "£100", true), ("€90", "£95", false), ("£90", "€95", true)] {
-        rug.rule.target = Limit::from_price(&money(target));
+        rug.rule.money.target = Limit::from_price(&money(target));
         rug.sees(page);
         assert_eq!(rug.product.currency_notice(Some(&money(target))).is_some(), is_told, "{page}");
     }
@@ -481,7 +488,11 @@ fn a_return_that_is_reported_as_sold_out_is_not_back_in_stock() {
 
 #[test]
 fn a_check_does_not_repeat_the_events_of_its_changes() {
-    let mut rug = Tracked::with(Rule { price_fell: Some(1000), events: vec![Event::OutOfStock], ..Rule::default() });
+    let mut rug = Tracked::with(Rule {
+        events: vec![Event::OutOfStock],
+        money: MoneyLimits { fell: Some(1000), ..MoneyLimits::default() },
+        ..Rule::default()
+    });
     rug.rule.recipients.webhook = Some("https://hook.example/".into());
     rug.sees("€100");
     rug.loses("€80");
@@ -496,7 +507,11 @@ fn a_percentage_is_decided_with_the_change_and_only_for_the_chosen_variant() {
     };
     let both = &[Event::PriceFell, Event::Changed][..];
     for (variant, expected) in [(None, [both, both]), (Some("M"), [&[Event::Changed], both])] {
-        let mut coat = Tracked::with(Rule { price_fell: Some(1000), changed: vec!["price".into()], ..Rule::default() });
+        let mut coat = Tracked::with(Rule {
+            changed: vec!["price".into()],
+            money: MoneyLimits { fell: Some(1000), ..MoneyLimits::default() },
+            ..Rule::default()
+        });
         coat.rule.recipients.webhook = Some("https://hook.example/".into());
         coat.store(coats("€100", 1).into());
         coat.check(&coat.result(None));

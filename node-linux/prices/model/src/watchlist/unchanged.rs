@@ -1,7 +1,7 @@
 //! Recognises a check that changes nothing, without the product's history. Most checks are of that kind.
 
 use serde::Deserialize;
-use symphony_model::{item::Money, run::product::ExpectedProduct};
+use symphony_model::{item::Money, run::check::Expectation};
 
 use super::{
     check_log::{Effect, LoggedCheck},
@@ -25,7 +25,7 @@ impl ProductHead {
     }
 
     /// Returns what the next check should find.
-    pub fn expected(self, site: &TrackedSite) -> ExpectedProduct {
+    pub fn expected(self, site: &TrackedSite) -> Expectation {
         self.with_history(History::default()).expected(site)
     }
 

@@ -8,7 +8,7 @@ use symphony_model::{
     health::{Health, SourceHealth},
     item::Money,
     page_url::without_secrets,
-    run::product::{Failure, ProblemCause},
+    run::check::{Failure, ProblemCause},
     stock::Stock,
 };
 
@@ -133,10 +133,10 @@ impl ProductAlert {
     /// Returns the alert of a rule, and of a watch for the usual recipients. The watch is the later wish.
     pub fn new(rule: Option<&Rule>, watch: Option<&Watch>) -> Self {
         let mut alert = rule.map_or_else(Self::default, |rule| Self {
-            target: rule.target.as_ref().or(rule.price_below.as_ref()).map(Limit::price),
-            falls: rule.price_fell.is_some() || rule.events.contains(&Event::AnyFall),
-            least_fall: rule.price_fell.filter(|least| *least > 0).map(|least| least as f64 / 100.0),
-            rises: rule.price_rose.is_some(),
+            target: rule.money.target.as_ref().or(rule.money.below.as_ref()).map(Limit::price),
+            falls: rule.money.fell.is_some() || rule.events.contains(&Event::AnyFall),
+            least_fall: rule.money.fell.filter(|least| *least > 0).map(|least| least as f64 / 100.0),
+            rises: rule.money.rose.is_some(),
             back_in_stock: rule.events.contains(&Event::BackInStock),
         });
         if let Some(watch) = watch {
@@ -165,8 +165,7 @@ impl ProductRow {
     }
 
     fn health(&self, site: &TrackedSite, now_ms: i64) -> Health {
-        let health =
-            SourceHealth::from_product(self.summary.checks(), self.last_check_at_ms, site.wanted_at_ms, now_ms);
+        let health = SourceHealth::from_checks(self.summary.checks(), self.last_check_at_ms, site.wanted_at_ms, now_ms);
         health.paused_if(site.is_paused).word()
     }
 

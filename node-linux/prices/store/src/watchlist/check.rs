@@ -86,7 +86,7 @@ impl ProductRun<'_> {
     /// Returns whether the result certainly has no effect on the product. Most results have none, and this tells it without
     /// reading the product's history.
     async fn changes_nothing(&self, write: &mut Write, previous_at_ms: Option<i64>) -> Result<bool, DatabaseError> {
-        if self.result.changes() > 0 || self.result.product_failure().is_some() {
+        if self.result.changes() > 0 || self.result.check_failure().is_some() {
             return Ok(false);
         }
 

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use symphony_adapters::sql::DatabaseError;
-use symphony_model::{item::Money, records::Token, run::product::ExpectedProduct};
+use symphony_model::{item::Money, records::Token, run::check::Expectation};
 use symphony_prices_model::watchlist::{Product, TrackedSite};
 use symphony_store::{changes::history, write::Write};
 
@@ -70,7 +70,7 @@ impl PriceStore<'_> {
         self,
         token: &Token,
         sites: &[&TrackedSite],
-    ) -> Result<HashMap<String, ExpectedProduct>, DatabaseError> {
+    ) -> Result<HashMap<String, Expectation>, DatabaseError> {
         let mut expected = HashMap::new();
         if sites.is_empty() {
             return Ok(expected);

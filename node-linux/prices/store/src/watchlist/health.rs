@@ -47,7 +47,7 @@ impl ProductRun<'_> {
         let usual_watch = watches.iter().find(|watch| watch.recipient.is_empty());
         let alert = ProductAlert::new(self.products.rules.owned_by(name), usual_watch);
 
-        let currency = Subject::Currency { product: KeyName::new(name), shop: KeyName::new(shop) };
+        let currency = Subject::Currency { site: KeyName::new(name), shop: KeyName::new(shop) };
         let had_problem = product.has_problem();
         let currency_notice = product.currency_notice(alert.target.as_ref());
         if had_problem && !product.has_problem() {

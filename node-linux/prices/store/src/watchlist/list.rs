@@ -6,8 +6,8 @@ use serde::Deserialize;
 use symphony_adapters::sql::DatabaseError;
 use symphony_model::{
     alert::Watch,
+    change::step::AmountStep,
     item::{Item, Money},
-    price::PriceStep,
 };
 use symphony_prices_model::watchlist::{History, ProductRow};
 use symphony_store::query::{
@@ -144,7 +144,7 @@ impl PriceStore<'_> {
         self,
         names: &[&str],
         count: usize,
-    ) -> Result<HashMap<String, Vec<PriceStep>>, DatabaseError> {
+    ) -> Result<HashMap<String, Vec<AmountStep>>, DatabaseError> {
         #[derive(Deserialize)]
         struct HistoryText {
             name: String,

@@ -52,7 +52,7 @@ impl PriceStore<'_> {
         for key in &keys {
             match &key.subject {
                 Subject::Outage { shop, .. } => withdraw_removed(&mut write, shop.as_str(), sites).await?,
-                Subject::Currency { product, .. } => withdraw_currency(&mut write, key, product, sites).await?,
+                Subject::Currency { site: product, .. } => withdraw_currency(&mut write, key, product, sites).await?,
                 Subject::Question { shop } => withdraw_question(&mut write, key, shop, sites).await?,
                 Subject::UnreadItems { site, .. } => withdraw_unread(&mut write, key, site.as_str()).await?,
                 // These subjects withdraw their notices in time, or never.

@@ -250,7 +250,7 @@ fn prepare(wanted: WantedSite, names: &mut SiteNames, config: &Config) -> Result
     let refuse = |mistake: Mistake| Omission { key: mistake.key.clone(), ..omit(mistake.to_string()) };
     let url = names::page(wanted.url()).ok_or_else(|| omit("start: expected a list of addresses".into()))?;
     let WantedSite { mut site, rule, paused, title, variant } = wanted;
-    let is_product = site.has_only_products();
+    let is_product = site.has_only_item_pages();
 
     // Another spelling of a tracked product's URL counts as that product, unless the request names the new site. Then the
     // user may want a second site.

@@ -12,7 +12,7 @@ use axum::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use symphony_adapters::http::Problem;
-use symphony_model::price::PriceStep;
+use symphony_model::change::step::AmountStep;
 use symphony_prices_model::watchlist::{
     IgnoredPrice, ListedProduct, Order, PriceRange, ProductView, Show, WatchlistFilter, best_offers,
 };
@@ -76,7 +76,7 @@ pub(crate) struct WatchlistPage {
 #[derive(Serialize, JsonSchema)]
 struct ProductPrices {
     /// The oldest first.
-    steps: Vec<PriceStep>,
+    steps: Vec<AmountStep>,
     /// Null if it could not be bought in the 90 days before its last good check.
     recent: Option<PriceRange>,
     /// The prices in `steps` that count as neither the lowest nor the usual price.

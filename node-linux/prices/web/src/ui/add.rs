@@ -145,7 +145,7 @@ fn with_choices(wanted: WantedSite, data: &FormData, currency: &str) -> Result<W
 
     let mut rule = RuleTable::default();
     set_conditions(&mut rule, &conditions);
-    let is_product = wanted.site.has_only_products();
+    let is_product = wanted.site.has_only_item_pages();
     if is_product {
         make_per_product(&mut rule);
     }
@@ -158,7 +158,7 @@ fn with_choices(wanted: WantedSite, data: &FormData, currency: &str) -> Result<W
 
 /// Adds sites. Leads to the page of a single one, and else tells what became of each.
 async fn save(operator: &Operator, sites: Vec<WantedSite>) -> Result<Response, Problem> {
-    let are_products = sites.iter().all(|wanted| wanted.site.has_only_products());
+    let are_products = sites.iter().all(|wanted| wanted.site.has_only_item_pages());
     let report: ImportReport = operator.send(Method::POST, "/v1/imports", &Import { sites }).await?;
     match (report.added.as_slice(), report.left_out.as_slice()) {
         ([name], []) if are_products => Ok(Done::Added.redirect(&product_page(name))),

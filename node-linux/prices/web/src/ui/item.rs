@@ -56,7 +56,11 @@ async fn content(
     let alerts = WatchSection { web, headers, item: &page.row, is_offer, price: page.latest_amount(), refusal };
     let alerts = alerts.render().await?;
     let (offers, _) = same_product::read(&web.database, item).await?;
-    let product = web.database.prices().product_rows(ProductSet::Named(&item.site)).await?.pop();
+    let site = item.site.clone();
+    let last_good_at_ms = async move {
+        let product = web.database.prices().product_rows(ProductSet::Named(&site)).await?.pop();
+        Ok(product.and_then(|product| product.last_good_before_failure_ms()))
+    };
 
     let additions = Additions {
         sections: html! {
@@ -64,7 +68,7 @@ async fn content(
             (alerts)
         },
         other_lines: other_lines(web, item, &offers, view).await?,
-        last_good_at_ms: product.and_then(|product| product.last_good_before_failure_ms()),
+        last_good_at_ms: Some(Box::pin(last_good_at_ms)),
     };
     item::render(web, page, view, additions).await.map(Some)
 }

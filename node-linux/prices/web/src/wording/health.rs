@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use symphony_model::{alert::Notice, run::product::ProblemCause};
+use symphony_model::{alert::Notice, run::check::ProblemCause};
 use symphony_notify::{Draft, Entry, LISTED_MAX, Note, Notices, encoded, many, short_line};
 use symphony_prices_model::watchlist::{HealthNotice, ProductView};
 

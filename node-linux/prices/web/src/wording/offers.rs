@@ -33,7 +33,7 @@ pub(super) fn first_parts(line: &Line<'_>) -> Vec<String> {
         ChangeKind::Changed => add_price_and_stock(&mut parts, values),
     }
 
-    parts.extend(describe_rivals(line.change, line.recipients.rival.as_deref()));
+    parts.extend(describe_rivals(line.change, line.recipients.compared_site.as_deref()));
     parts
 }
 
@@ -148,7 +148,7 @@ mod tests {
     fn an_undercut_names_the_site_of_the_rule_and_both_prices() {
         let of =
             |site: &str, price: &str| Offer { site: site.into(), item_id: "b".into(), price: price.parse().unwrap() };
-        let rival = |site: &str| Recipients { rival: Some(site.into()), ..Recipients::default() };
+        let rival = |site: &str| Recipients { compared_site: Some(site.into()), ..Recipients::default() };
         let mut fall = change(ChangeKind::Back, "Mirror", offer("€54", 0), offer("€39", 1));
         fall.values.undercuts = vec![of("other", "€42"), of("mine", "€46")];
         assert!(

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use symphony_model::lists::outline::{PriceSource, Standing};
+use symphony_model::lists::outline::{AmountSource, Standing};
 
 use super::{EXAMPLES_MAX, quote, stem};
 use crate::{
@@ -18,12 +18,12 @@ pub(crate) fn describe(
     read: &[&str],
     goods: &HashSet<String>,
     context: Context<'_>,
-) -> Vec<PriceSource> {
-    let source = |name: &str, standing| PriceSource {
+) -> Vec<AmountSource> {
+    let source = |name: &str, standing| AmountSource {
         name: name.to_owned(),
         stem: stem(name),
         standing,
-        ..PriceSource::default()
+        ..AmountSource::default()
     };
     let known = context.memory.reading().and_then(|last| last.outline.as_ref()).map_or(&[][..], |it| &it.sheets);
 
@@ -39,7 +39,7 @@ pub(crate) fn describe(
         let own = labels(&rows);
         let has_same_goods = 2 * own.intersection(goods).count() > own.len();
         let standing = if has_same_goods {
-            Standing::Rival
+            Standing::Alternative
         } else if sheets::is_freight(&name) {
             Standing::Minor
         } else {
@@ -47,7 +47,7 @@ pub(crate) fn describe(
         };
         let examples =
             rows.iter().take(EXAMPLES_MAX).map(|row| format!("Sheet {name:?}, row {}: {}", row.number, quote(row)));
-        sources.push(PriceSource { examples: examples.collect(), ..source(&name, standing) });
+        sources.push(AmountSource { examples: examples.collect(), ..source(&name, standing) });
     }
     sources
 }

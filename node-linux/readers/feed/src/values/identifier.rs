@@ -1,6 +1,6 @@
 //! Reads article numbers and EANs, which spreadsheets often damage.
 
-use symphony_extract::product;
+use symphony_extract::known_fields;
 
 use crate::{
     cell::{Cell, EXACT_MAX, NOT_COMPUTED},
@@ -60,7 +60,7 @@ pub fn gtin(cell: &Cell) -> Result<Option<String>, String> {
 
     // A spreadsheet drops the zeros at the start of a number.
     let filled = if (9..12).contains(&digits.len()) { format!("{digits:0>12}") } else { digits.clone() };
-    match product::gtin(&filled) {
+    match known_fields::gtin(&filled) {
         Some(number) => Ok(Some(number)),
         None if digits.len() >= 12 && digits.ends_with("000000") => Err(lost_digits(text)),
         None => Ok(Some(digits)),

@@ -1,6 +1,6 @@
 use serde_json::{Value, json};
 use symphony_config::Site;
-use symphony_model::{item::Item, run::product::ExpectedProduct};
+use symphony_model::{item::Item, run::check::Expectation};
 
 use super::*;
 use crate::{
@@ -252,7 +252,7 @@ impl PageReader for OneItem {
         Box::new(|_, text| !text.contains("No"))
     }
 
-    fn check(&self, _: &ExpectedProduct) -> Option<Box<dyn CrawlCheck>> {
+    fn check(&self, _: &Expectation) -> Option<Box<dyn CrawlCheck>> {
         None
     }
 }

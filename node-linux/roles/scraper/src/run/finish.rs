@@ -133,8 +133,8 @@ impl SiteRunner {
         if !reports.is_empty() {
             self.shared.waiting.add(folder.clone());
         }
-        let product = checked.map(|checked| checked.result);
-        let end = RunEnd { result: RunResult { reports, unread, unread_pages, product, ..statistics.result() }, gone };
+        let check = checked.map(|checked| checked.result);
+        let end = RunEnd { result: RunResult { reports, unread, unread_pages, check, ..statistics.result() }, gone };
         Ok((Finished { findings, failure, end }, Notes::new(plan, &ledger, stored_routes, reader)))
     }
 

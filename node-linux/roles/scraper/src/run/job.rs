@@ -10,7 +10,7 @@ use std::{
 use symphony_adapters::{broker::Broker, tls::Tls};
 use symphony_config::Scraper;
 use symphony_model::{
-    run::{RunResult, product::ExpectedProduct},
+    run::{RunResult, check::Expectation},
     schedule::Cadence,
     work::Routine,
 };
@@ -75,7 +75,7 @@ pub(crate) struct Job {
     /// How the run reaches the database. None if it compares only with the ledger in its folder.
     pub(crate) comparison: Option<Comparison>,
     /// What the run should find, if its grant says so. It is a *checked run* then.
-    pub(crate) expected: Option<ExpectedProduct>,
+    pub(crate) expected: Option<Expectation>,
     /// The rounds of the site's host, and when they came with the grant. None unless the run is checked.
     pub(crate) cadence: Option<(Cadence, Instant)>,
     pub(crate) pace: Arc<RateLimiter>,

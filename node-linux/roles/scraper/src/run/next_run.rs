@@ -40,7 +40,7 @@ impl Job {
         let end = CheckEnd {
             elapsed_ms: millis(granted_at.elapsed()),
             every_ms: millis(self.every?),
-            failure: result.product_failure().map(|failure| failure.cause),
+            failure: result.check_failure().map(|failure| failure.cause),
             earlier_failures: self.expected.as_ref()?.failures,
             rest_ms: millis(self.pace.delay_left()),
             retry_after_ms: millis(self.pace.asked_pause_left()),

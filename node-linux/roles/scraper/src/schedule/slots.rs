@@ -132,7 +132,7 @@ impl Slots {
         let budget = Arc::new(MemoryBudget::new(Arc::clone(&self.large_runs)));
         let stop = self.shutdown.child_token();
         let name = site.name.clone();
-        let expected = grant.as_ref().and_then(|grant| grant.product.clone());
+        let expected = grant.as_ref().and_then(|grant| grant.expectation.clone());
         let cadence = grant.as_ref().and_then(|grant| Some((grant.cadence?, Instant::now())));
         let routine = grant.as_mut().and_then(|grant| grant.routine.take());
         let writes_reports = settings.as_ref().is_ok_and(|site| site.reports.unwrap_or(is_from_file));

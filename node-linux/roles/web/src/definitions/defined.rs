@@ -150,8 +150,8 @@ impl Defined {
 
     /// Returns the present names of the sites that a rule needs.
     pub(crate) fn sites_in(&self, rule: &Definition) -> impl Iterator<Item = &str> {
-        let rival = self.rule_tables.get(&rule.id).and_then(|table| table.cheaper_than.as_ref());
-        self.site_of(rule).into_iter().chain(rival.map(|name| self.present_name(name)))
+        let compared = self.rule_tables.get(&rule.id).and_then(|table| table.cheaper_than.as_ref());
+        self.site_of(rule).into_iter().chain(compared.map(|name| self.present_name(name)))
     }
 
     /// Returns the present name of a site that may have been renamed.
@@ -161,7 +161,7 @@ impl Defined {
 
     /// Gives the sites that a rule names their present names.
     pub(crate) fn follow_renames(&self, rule: &mut Rule) {
-        for site in [&mut rule.site, &mut rule.cheaper_than].into_iter().flatten() {
+        for site in [&mut rule.site, &mut rule.money.compared_site].into_iter().flatten() {
             *site = self.present_name(site).to_owned();
         }
     }
@@ -347,7 +347,7 @@ impl Defined {
         let is_owner = |site: &String| self.is_managed(site) && self.own_rules.get(site) == Some(&row.id);
         let is_for_all_items = rule.words.is_empty() && rule.field.is_none();
         if is_for_all_items && rule.site.as_ref().is_some_and(is_owner) {
-            rule.scope = if table.is_per_product() { Scope::WholeSite } else { Scope::OwnItems };
+            rule.scope = if table.is_for_whole_site() { Scope::WholeSite } else { Scope::OwnItems };
         }
         Ok(rule)
     }

@@ -75,7 +75,7 @@ async fn bundle_alerts(web: &WebState, token: &Token, pace: &mut Pace) -> Result
             let notices = Notices::new(&alerting.pages(), phrasing_for(&changes.first));
             labels.apply_to_changes(&mut changes.first);
             let mut recipients = recipients.clone();
-            recipients.rival.iter_mut().for_each(|site| labels.apply_to_site(site));
+            recipients.compared_site.iter_mut().for_each(|site| labels.apply_to_site(site));
             notices.alerts(&recipients, bundle)
         };
         let outcomes = database.bundle_alerts_for(token, &due_hashes, &usual, word).await?;
@@ -132,8 +132,8 @@ async fn close_summaries(web: &WebState, token: &Token) -> Result<bool, Database
 /// Returns the sites that the changes of a summary name, and its own site.
 fn named_sites(summary: &RunSummary) -> Vec<&str> {
     let values = summary.changes.first.iter().map(|change| &change.values);
-    let rivals = values.flat_map(|values| values.undercuts.iter().chain(&values.undercut_by));
-    rivals.map(|offer| offer.site.as_str()).chain([summary.site.as_str()]).collect()
+    let others = values.flat_map(|values| values.undercuts.iter().chain(&values.undercut_by));
+    others.map(|other| other.site.as_str()).chain([summary.site.as_str()]).collect()
 }
 
 /// Writes the mail that new files share, if it is due.

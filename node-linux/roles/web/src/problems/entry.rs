@@ -14,7 +14,8 @@ pub enum ProblemKind {
     /// Mails, or messages to channels, cannot be sent.
     Notices,
     /// A tracked product cannot be read, or its target cannot be met.
-    Product,
+    #[serde(rename = "product")]
+    Managed,
     /// Another site is broken or overdue.
     Site,
     /// The link of a price list fails.

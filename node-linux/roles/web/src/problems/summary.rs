@@ -19,7 +19,7 @@ impl ProblemSummary {
     pub(crate) fn new(entries: &[ProblemEntry]) -> Self {
         Self {
             total: entries.iter().map(|entry| entry.count).sum(),
-            headline: entries.iter().find(|entry| entry.kind != ProblemKind::Product).cloned(),
+            headline: entries.iter().find(|entry| entry.kind != ProblemKind::Managed).cloned(),
         }
     }
 }

@@ -5,8 +5,8 @@ use reqwest::header::{HeaderName, HeaderValue};
 use scraper::Selector;
 use serde_json_path::JsonPath;
 use symphony_extract::{
+    known_fields,
     locale::{Currency, Separator},
-    product,
 };
 use symphony_model::item::Item;
 
@@ -141,7 +141,7 @@ fn reading(check: &mut Check<'_>, site: &Site, path: &Path) {
     check.require(!is_list || site.key.is_some(), &path.key("key"), message);
 
     let own = site.fields.iter().flatten().map(|(name, _)| name.as_str());
-    let known: Vec<_> = own.chain(product::FIELDS.into_iter().filter(|_| site.is_automatic())).collect();
+    let known: Vec<_> = own.chain(known_fields::FIELDS.into_iter().filter(|_| site.is_automatic())).collect();
     for (key, value) in [("key", &site.key), ("title", &site.title)] {
         let Some(name) = value else { continue };
         let message = format!("{name:?} is not one of the fields ({})", known.join(", "));

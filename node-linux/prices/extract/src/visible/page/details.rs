@@ -1,7 +1,7 @@
 //! Reads the SKU, GTIN, brand and image of the page's product from the visible page.
 
 use scraper::Html;
-use symphony_extract::{html::Attributes as _, product::gtin, text::prefix};
+use symphony_extract::{html::Attributes as _, known_fields::gtin, text::prefix};
 use symphony_model::text::Phrases;
 
 use super::Page;

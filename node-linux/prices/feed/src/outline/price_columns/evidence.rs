@@ -72,7 +72,7 @@ pub(super) struct CellFacts {
     pub(super) resemble_prices: bool,
     /// Whether the amounts of the first rows equal the prices.
     pub(super) are_copy: bool,
-    /// See [`symphony_model::lists::outline::PriceSource::is_higher`].
+    /// See [`symphony_model::lists::outline::AmountSource::is_higher`].
     pub(super) is_higher: Option<bool>,
 }
 

@@ -33,7 +33,7 @@ pub(super) fn decide(other: &Evidence, price: &Evidence) -> Option<Standing> {
 
     Some(match if_filled(other, price)? {
         _ if !other.cells.has_amounts => Standing::Empty,
-        Standing::Rival | Standing::Unclear if other.cells.are_copy => Standing::Copy,
+        Standing::Alternative | Standing::Unclear if other.cells.are_copy => Standing::Copy,
         standing => standing,
     })
 }
@@ -56,7 +56,7 @@ pub(super) fn is_equally_likely(other: &Evidence, price: &Evidence) -> bool {
 /// Returns the standing that a column has if it is neither empty nor a copy.
 fn if_filled(Evidence { heading, cells, .. }: &Evidence, price: &Evidence) -> Option<Standing> {
     if heading.stem.as_deref() == Some(price.heading.stem.as_deref().unwrap_or_default()) {
-        return Some(Standing::Rival);
+        return Some(Standing::Alternative);
     }
     if let Some(meaning) = &heading.meaning {
         return Some(by_meaning(meaning, price.heading.meaning));
@@ -78,7 +78,7 @@ fn by_meaning(other: &MoneyHeading, chosen: Option<MoneyHeading>) -> Standing {
     let has_number = other.number != HeadingNumber::Absent;
 
     if other.kind == MoneyKind::Sale || (other.is_new && !is_for_others) {
-        Standing::Rival
+        Standing::Alternative
     } else if other.kind == MoneyKind::List && is_for_others && (other.is_new || has_number) {
         // "List price 2027" may follow "Price".
         Standing::Unclear
@@ -87,6 +87,6 @@ fn by_meaning(other: &MoneyHeading, chosen: Option<MoneyHeading>) -> Standing {
     } else if other.is_vague || other.kind > chosen.kind || (other.sign.is_some() && other.sign != chosen.sign) {
         Standing::Unclear
     } else {
-        Standing::Rival
+        Standing::Alternative
     }
 }

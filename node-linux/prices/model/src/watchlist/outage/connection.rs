@@ -14,7 +14,7 @@
 
 use std::collections::HashSet;
 
-use symphony_model::run::product::ProblemCause;
+use symphony_model::run::check::ProblemCause;
 
 use super::{Outage, OutageCheck, OutageKind, OutageReport, Outages};
 use crate::watchlist::{failing::Failing, product::Product, view::ProductRow};

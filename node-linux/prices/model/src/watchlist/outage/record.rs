@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use symphony_model::{
     notice::{KeyName, NoticeKey, Phase, Subject},
-    run::product::ProblemCause,
+    run::check::ProblemCause,
 };
 
 use super::{HealthNotice, OutageReport};

@@ -1,6 +1,6 @@
 //! The outages of one shop: which failures share a notice, and when that outage is over.
 
-use symphony_model::run::product::ProblemCause;
+use symphony_model::run::check::ProblemCause;
 
 use super::{Outage, OutageCheck, OutageKind, OutageReport, Outages};
 use crate::watchlist::{

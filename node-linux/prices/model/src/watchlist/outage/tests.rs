@@ -3,9 +3,9 @@ use symphony_model::{
     item::Item,
     run::{
         RunResult,
-        product::{
+        check::{
+            CheckResult,
             ProblemCause::{Blocked, Failed, Missing, NoPrice},
-            ProductResult,
         },
     },
 };
@@ -118,11 +118,16 @@ impl Tracked {
         let fields = json!({"price": {"amount": "5", "currency": "EUR"}});
         let item = json!({"id": "1", "site": "s", "url": "u", "title": "Rug", "fields": fields, "scraped_at_ms": 1});
         let item: Item = serde_json::from_value(item).unwrap();
-        let product = Some(ProductResult { failure: cause.map(Into::into), ..ProductResult::default() });
+        let product = Some(CheckResult { failure: cause.map(Into::into), ..CheckResult::default() });
         self.product.check(&Check {
             site: &self.site,
             started_at_ms: now_ms,
-            result: &RunResult { finished_at_ms: now_ms, every_ms: Some(DAY_MS), product, ..RunResult::default() },
+            result: &RunResult {
+                finished_at_ms: now_ms,
+                every_ms: Some(DAY_MS),
+                check: product,
+                ..RunResult::default()
+            },
             previous_at_ms: self.last_check_at_ms.replace(now_ms),
             items: &[item],
             changes: &[],

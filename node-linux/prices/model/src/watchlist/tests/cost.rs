@@ -44,7 +44,7 @@ fn a_check_needs_the_history_after_a_failure_or_an_edit() {
         |tracked| drop(tracked.fails(ProblemCause::Failed)),
         |tracked| tracked.product.set_ignored(&money("€80"), true),
         |tracked| tracked.product.choose_variant(Some("0".into()), &tracked.facts(0)),
-        |tracked| tracked.rule.target = Limit::from_price(&money("€70")),
+        |tracked| tracked.rule.money.target = Limit::from_price(&money("€70")),
         |tracked| tracked.product.summary.every_ms = Some(1),
     ];
     for (place, event) in events.into_iter().enumerate() {

@@ -17,8 +17,8 @@ impl Tracked {
         let seen = identity::from_items(&items);
         let is_other =
             self.product.expected(&self.site).identity.is_some_and(|known| !identity::matches(&known, &seen));
-        let mut result = self.result(is_other.then_some(ProblemCause::OtherProduct));
-        let found = result.product.as_mut().unwrap();
+        let mut result = self.result(is_other.then_some(ProblemCause::OtherItem));
+        let found = result.check.as_mut().unwrap();
         found.settings = self.site.hashes;
         found.other = is_other.then(|| seen.into());
         if !is_other {

@@ -127,11 +127,11 @@ fn a_price_that_wobbles_out_of_its_deal_is_measured_from_the_last_told_price() {
 #[test]
 fn a_deal_that_only_a_target_has_made_ends_with_that_target() {
     let mut rug = Tracked::with_falls();
-    rug.rule.target = Limit::from_price(&money("€140"));
+    rug.rule.money.target = Limit::from_price(&money("€140"));
     rug.stays("€100", 20);
     assert_eq!(rug.reported(&["€150", "€140"]), ["€140"]);
 
-    rug.rule.target = None;
+    rug.rule.money.target = None;
     assert_eq!(rug.reported(&["€120", "€100", "€90"]), ["€90"]);
 }
 
@@ -287,7 +287,8 @@ fn a_webhook_keeps_the_falls_that_a_phone_is_spared() {
 
 #[test]
 fn small_falls_add_up_to_the_least_percentage() {
-    let mut rug = Tracked::with(Rule { price_fell: Some(1000), ..Rule::default() });
+    let mut rug =
+        Tracked::with(Rule { money: MoneyLimits { fell: Some(1000), ..MoneyLimits::default() }, ..Rule::default() });
     let pages = ["€100", "€96", "€92", "€90", "€85", "!€70", "€81", "€100", "€91"];
     assert_eq!(rug.reported(&pages), ["€90", "€81"]);
 }

@@ -168,7 +168,7 @@ async fn show_correction(previewer: &Previewer, name: &str, data: Option<FormDat
 /// Returns the settings of a product's site without a picked price.
 fn without_pick(site: &DefinitionView, adds_browser: bool) -> Result<SiteTable, Problem> {
     let mut table = SiteTable::from(&site.settings);
-    table.product_url().ok_or_else(|| Problem::unprocessable("the site is not that of one product"))?;
+    table.only_page().ok_or_else(|| Problem::unprocessable("the site is not that of one product"))?;
     table.remove_pick();
     table.browser = adds_browser.then_some(true).or(table.browser);
     Ok(table)

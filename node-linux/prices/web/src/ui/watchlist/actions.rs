@@ -8,7 +8,7 @@ use maud::{Markup, html};
 use serde::Deserialize as _;
 use serde_json::json;
 use symphony_adapters::http::Problem;
-use symphony_model::{health::Health, run::product::ProblemCause};
+use symphony_model::{health::Health, run::check::ProblemCause};
 use symphony_notify::{encoded, many};
 use symphony_prices_model::watchlist::ProductView;
 use symphony_routes::problem::read_failed;
@@ -53,7 +53,7 @@ pub(super) fn list_form(csrf: &Markup, next: &str, table: &Markup) -> Markup {
 
 /// Returns the buttons for one product.
 pub(super) fn toolbar(csrf: &Markup, product: &ProductView) -> Markup {
-    let shows_other = product.problem.as_ref().is_some_and(|problem| problem.cause == ProblemCause::OtherProduct);
+    let shows_other = product.problem.as_ref().is_some_and(|problem| problem.cause == ProblemCause::OtherItem);
     html! {
         form.toolbar method="post" action=(PATH) {
             (csrf)

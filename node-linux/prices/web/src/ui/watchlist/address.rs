@@ -7,7 +7,7 @@ use axum::{
 };
 use maud::{Markup, html};
 use serde::de::IgnoredAny;
-use symphony_model::run::product::ProblemCause;
+use symphony_model::run::check::ProblemCause;
 use symphony_notify::encoded;
 use symphony_prices_model::watchlist::ProductView;
 use symphony_web::ui::forms::{
@@ -32,7 +32,7 @@ const URL: Input = Input::new(
 pub(super) fn form(csrf: &Markup, product: &ProductView) -> Markup {
     let cause = product.problem.as_ref().map(|problem| problem.cause);
     html! {
-        details.moved open[matches!(cause, Some(ProblemCause::Missing | ProblemCause::NoProduct))] {
+        details.moved open[matches!(cause, Some(ProblemCause::Missing | ProblemCause::NoItem))] {
             summary { "Has the product moved?" }
             form.panel method="post" action={ (product_page(&product.name)) "/address" } {
                 (csrf)

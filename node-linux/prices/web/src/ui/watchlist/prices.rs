@@ -1,7 +1,7 @@
 //! The earlier prices of a tracked product, with the buttons that ignore one or let it count again.
 
 use maud::{Markup, html};
-use symphony_model::{item::Money, price::StepKind};
+use symphony_model::{change::step::StepKind, item::Money};
 use symphony_prices_model::watchlist::{History, IgnoredPrice, ProductView, target_text};
 use symphony_web::ui::{forms::form::FormData, widgets::time};
 

@@ -259,7 +259,7 @@ fn recipients(rule: &Definition) -> Markup {
     html! {
         @if rule.state == State::Paused {
             p.remark { "This alert is paused. Saving the form switches it on." }
-        } @else if !table.is_per_product() {
+        } @else if !table.is_for_whole_site() {
             p.remark { "At present, for each variant: " (rule_summary::events(&rule.settings)) " Saving the form replaces that." }
         }
         p.hint {

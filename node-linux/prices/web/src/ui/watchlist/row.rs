@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use maud::{Markup, html};
-use symphony_model::{price::PriceStep, stock::Stock};
+use symphony_model::{change::step::AmountStep, stock::Stock};
 use symphony_prices_model::watchlist::ProductView;
 use symphony_web::ui::{stored_items::chart, widgets::time};
 
@@ -19,7 +19,7 @@ const OTHERS_SHOWN: usize = 3;
 /// Returns the table. If `ticked` is given, its rows have checkboxes in that state.
 pub(super) fn table(
     products: &[ProductView],
-    steps: &HashMap<String, Vec<PriceStep>>,
+    steps: &HashMap<String, Vec<AmountStep>>,
     ticked: Option<bool>,
     now_ms: i64,
 ) -> Markup {
@@ -36,7 +36,7 @@ pub(super) fn table(
     }
 }
 
-fn row(product: &ProductView, steps: &[PriceStep], ticked: Option<bool>, now_ms: i64) -> Markup {
+fn row(product: &ProductView, steps: &[AmountStep], ticked: Option<bool>, now_ms: i64) -> Markup {
     html! {
         tr {
             td.pick {

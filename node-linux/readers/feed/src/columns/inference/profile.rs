@@ -5,7 +5,7 @@
 
 use std::collections::HashSet;
 
-use symphony_extract::product;
+use symphony_extract::known_fields;
 
 use crate::{
     cell::{Cell, Row},
@@ -66,7 +66,8 @@ impl<'r> Profile<'r> {
 
     pub(super) fn has_gtins(&self) -> bool {
         // The digits of an amount such as `123456.70` may have a valid check digit.
-        let is_valid = |cell: &Cell| identifier::gtin(cell).ok().flatten().and_then(|it| product::gtin(&it)).is_some();
+        let is_valid =
+            |cell: &Cell| identifier::gtin(cell).ok().flatten().and_then(|it| known_fields::gtin(&it)).is_some();
         self.most(|cell| is_valid(cell) && amount(cell).is_none_or(|it| it.amount.whole(None).is_some()))
     }
 

@@ -27,7 +27,7 @@ fn section(entries: &[ProblemEntry], session: Option<&Session<'_>>) -> Option<Ma
         ProblemKind::Damage => ("damage", "Damage"),
         ProblemKind::Fault => ("faults", "Members and servers"),
         ProblemKind::Notices => ("notices", "Alerts that do not arrive"),
-        ProblemKind::Product => ("products", "Products"),
+        ProblemKind::Managed => ("products", "Products"),
         ProblemKind::Site => ("sites", "Shops"),
         ProblemKind::Link => ("links", "Links of price lists"),
         ProblemKind::List => ("lists", "Price lists"),

@@ -8,8 +8,8 @@ use std::ops::Range;
 
 use maud::{Markup, html};
 use symphony_model::{
+    change::step::{AmountStep, StepKind},
     item::Money,
-    price::{PriceStep, StepKind},
 };
 
 pub use self::view::ChartView;
@@ -66,7 +66,7 @@ pub struct Chart<'a> {
     /// The name of the main line in the legend.
     pub source: &'a str,
     /// The main line, the oldest step first.
-    pub steps: &'a [PriceStep],
+    pub steps: &'a [AmountStep],
     /// Further lines.
     pub others: &'a OtherLines,
     /// A level that is marked as the target.
@@ -85,7 +85,7 @@ pub struct Chart<'a> {
 #[derive(Default)]
 pub struct OtherLines {
     /// The name and the steps of each line.
-    pub lines: Vec<(String, Vec<PriceStep>)>,
+    pub lines: Vec<(String, Vec<AmountStep>)>,
     /// The link that shows or hides them.
     pub switch: Markup,
 }
@@ -255,7 +255,7 @@ impl Chart<'_> {
 }
 
 /// Returns a chart of the size of a word, which ends at `end_ms`.
-pub fn sparkline(steps: &[PriceStep], end_ms: i64) -> Markup {
+pub fn sparkline(steps: &[AmountStep], end_ms: i64) -> Markup {
     let levels = levels(steps);
     html! {
         @if let Some(axes) = Axes::new(Subject::Price, &Vec::from_iter(&levels), &[], i64::MIN..end_ms) {
@@ -305,13 +305,13 @@ pub(crate) fn percent(position: f64) -> String {
 }
 
 /// Returns the parts of the time axis in which the item was gone. `x` gives the position of a time.
-fn gone_spans(steps: &[PriceStep], x: impl Fn(i64) -> f64) -> Vec<Range<f64>> {
+fn gone_spans(steps: &[AmountStep], x: impl Fn(i64) -> f64) -> Vec<Range<f64>> {
     let gone = steps.iter().enumerate().filter(|(_, step)| step.kind == StepKind::Gone);
     gone.map(|(index, step)| x(step.at_ms)..steps.get(index + 1).map_or(100.0, |next| x(next.at_ms))).collect()
 }
 
 /// Returns the name of the site for each line.
-fn legend(site: &str, others: &[(String, Vec<PriceStep>)]) -> Markup {
+fn legend(site: &str, others: &[(String, Vec<AmountStep>)]) -> Markup {
     html! {
         ul.keys aria-label="Lines" {
             @for (number, site) in [site].into_iter().chain(others.iter().map(|(site, _)| site.as_str())).enumerate() {
@@ -322,7 +322,7 @@ fn legend(site: &str, others: &[(String, Vec<PriceStep>)]) -> Markup {
 }
 
 /// Returns a level for each step that has a price in the latest currency. The other steps leave a gap in the line.
-fn levels(steps: &[PriceStep]) -> Vec<Level<'_>> {
+fn levels(steps: &[AmountStep]) -> Vec<Level<'_>> {
     let currency = price_history::latest(steps).map(|price| &price.currency);
     let mut levels: Vec<Level<'_>> = Vec::new();
     for (index, step) in steps.iter().enumerate() {
@@ -372,7 +372,7 @@ fn line(segments: impl Iterator<Item = Segment>) -> String {
     path
 }
 
-fn list(subject: Subject<'_>, steps: &[PriceStep]) -> Markup {
+fn list(subject: Subject<'_>, steps: &[AmountStep]) -> Markup {
     html! {
         details {
             summary { (value::capitalized(subject.noun())) "s as a list" }

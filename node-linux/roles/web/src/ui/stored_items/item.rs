@@ -8,16 +8,17 @@ use axum::{
     http::{HeaderMap, HeaderValue, StatusCode, header},
     response::{IntoResponse as _, Response},
 };
+use futures_util::future::{BoxFuture, OptionFuture};
 use maud::{Markup, html};
 use serde_json::Value;
 use symphony_model::{
     change::ChangeQuery,
+    change::step::AmountStep,
     item::{
         Item, Money,
         kind::{ItemKind, PRICE},
     },
     listing::{ItemSelection, ListedItem},
-    price::PriceStep,
 };
 use symphony_store::DatabaseError;
 use tokio::{sync::Semaphore, time::timeout};
@@ -79,19 +80,22 @@ pub struct ItemPage {
     /// Whether the item has or had an amount of money or a stock.
     pub is_offer: bool,
     /// The history of that amount.
-    steps: Vec<PriceStep>,
+    steps: Vec<AmountStep>,
 }
 
 /// What an application adds to the page of an item.
 #[derive(Default)]
-pub struct Additions {
+pub struct Additions<'a> {
     /// The sections between the charts and the fields.
     pub sections: Markup,
     /// Further lines in the chart of the item's amount.
     pub other_lines: OtherLines,
-    /// When a run has last found the item, if the application knows that.
-    pub last_good_at_ms: Option<i64>,
+    /// Reads when a run has last found the item. It is awaited only if the latest run has not.
+    pub last_good_at_ms: Option<LastGood<'a>>,
 }
+
+/// See [`Additions::last_good_at_ms`].
+pub type LastGood<'a> = BoxFuture<'a, Result<Option<i64>, DatabaseError>>;
 
 /// The title and the content of a page.
 pub struct Content {
@@ -164,7 +168,7 @@ pub async fn render(
     web: &WebState,
     ItemPage { row, is_offer, steps }: ItemPage,
     view: &ChartView,
-    Additions { sections, other_lines: others, last_good_at_ms }: Additions,
+    Additions { sections, other_lines: others, last_good_at_ms }: Additions<'_>,
 ) -> Result<Content, DatabaseError> {
     let item = &row.stored.item;
     let id = item.id.as_str();
@@ -222,7 +226,7 @@ pub async fn render(
 async fn chart_end(
     web: &WebState,
     row: &ListedItem,
-    last_good_at_ms: Option<i64>,
+    last_good_at_ms: Option<LastGood<'_>>,
 ) -> Result<Option<ChartEnd>, DatabaseError> {
     // The lines of a gone item end by themselves.
     if row.gone_at_ms.is_some() {
@@ -238,6 +242,7 @@ async fn chart_end(
     let last_run = web.database.site_runs(&item.site).await?.and_then(|runs| runs.result);
     let Some(last_run) = last_run else { return Ok(Some(ChartEnd::seen(item.scraped_at_ms))) };
     if !last_run.confirms(&item.id) {
+        let last_good_at_ms = OptionFuture::from(last_good_at_ms).await.transpose()?.flatten();
         return Ok(Some(ChartEnd::after_failure(item.scraped_at_ms, last_good_at_ms)));
     }
 

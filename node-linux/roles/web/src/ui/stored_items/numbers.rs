@@ -5,6 +5,7 @@
 use maud::{Markup, html};
 use serde_json::Value;
 use symphony_model::{
+    change::step::AmountStep,
     change::{Change, ChangeQuery},
     item::{
         Money,
@@ -13,7 +14,6 @@ use symphony_model::{
     },
     listing::ListedItem,
     number::NumberColumns,
-    price::PriceStep,
 };
 use symphony_store::{DatabaseError, Store};
 
@@ -51,7 +51,7 @@ pub(super) struct Numbers {
 struct Series {
     path: String,
     /// The amounts are the numbers.
-    steps: Vec<PriceStep>,
+    steps: Vec<AmountStep>,
 }
 
 /// The values of one number, while the changes are read from the latest to the first.

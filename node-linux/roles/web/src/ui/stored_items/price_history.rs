@@ -5,10 +5,10 @@
 //! values, and €8 from the time of the change.
 
 use symphony_model::{
+    change::step::{AmountStep, StepKind},
     change::{Change, ChangeKind, ChangeQuery},
     item::Money,
     listing::ListedItem,
-    price::{PriceStep, StepKind},
 };
 use symphony_store::{DatabaseError, Store};
 
@@ -39,7 +39,7 @@ impl<T> Move<T> {
 }
 
 /// Returns the whole history of an item's price, the oldest step first.
-pub async fn history(database: &Store, row: &ListedItem) -> Result<Vec<PriceStep>, DatabaseError> {
+pub async fn history(database: &Store, row: &ListedItem) -> Result<Vec<AmountStep>, DatabaseError> {
     let item = &row.stored.item;
     let mut scan = database.scan_changes(ChangeQuery { item: Some(item.id.clone()), ..ChangeQuery::default() })?;
     let mut moves = Vec::new();
@@ -58,9 +58,9 @@ pub(super) fn steps<T>(
     present: Option<Money>,
     moves: &[Move<T>],
     amount: impl Fn(&T) -> Money,
-) -> Vec<PriceStep> {
-    let offered = |at_ms, price| PriceStep { at_ms, price, kind: StepKind::Offered, is_doubted: false };
-    let gone = |at_ms| PriceStep { at_ms, price: None, kind: StepKind::Gone, is_doubted: false };
+) -> Vec<AmountStep> {
+    let offered = |at_ms, price| AmountStep { at_ms, price, kind: StepKind::Offered, is_doubted: false };
+    let gone = |at_ms| AmountStep { at_ms, price: None, kind: StepKind::Gone, is_doubted: false };
 
     // Retention may have deleted all changes, and the first releases have recorded none.
     let mut steps = Vec::new();
@@ -86,12 +86,12 @@ pub(super) fn steps<T>(
 }
 
 /// Returns the latest price of a history.
-pub(crate) fn latest(steps: &[PriceStep]) -> Option<&Money> {
+pub(crate) fn latest(steps: &[AmountStep]) -> Option<&Money> {
     steps.iter().rev().find_map(|step| step.price.as_ref())
 }
 
 /// Adds an earlier step to a list that has the latest first. It replaces the step after it if that is no change.
-fn prepend(steps: &mut Vec<PriceStep>, mut step: PriceStep) {
+fn prepend(steps: &mut Vec<AmountStep>, mut step: AmountStep) {
     if let Some(later) = steps.last() {
         // The clocks of two scrapers differ.
         step.at_ms = step.at_ms.min(later.at_ms);

@@ -1,4 +1,4 @@
-//! The part of a run's grant that is about a tracked product.
+//! The part of a run's grant that makes it a check.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -11,7 +11,8 @@ pub const PICTURE_WAIT_MAX_MS: i64 = 7 * 24 * 3600 * 1000;
 /// What a scraper should find at the address of a tracked product.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-pub struct ExpectedProduct {
+#[schemars(rename = "ExpectedProduct")]
+pub struct Expectation {
     /// Null if any product is accepted.
     pub identity: Option<Identity>,
     /// The scraper repeats these in its result.
@@ -27,7 +28,7 @@ pub struct ExpectedProduct {
     pub picture_retry_at_ms: Option<i64>,
 }
 
-impl ExpectedProduct {
+impl Expectation {
     /// Returns whether a check should fetch the picture at `url`.
     pub fn wants_picture(&self, url: &str, now_ms: i64) -> bool {
         let is_known = self.picture_source.as_deref().is_some_and(|known| is_same_picture(known, url));

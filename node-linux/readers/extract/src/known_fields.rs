@@ -1,4 +1,4 @@
-//! The two facts about products that the pipeline needs: for the settings of a site, and for the cells of a table.
+//! The fields that need no selector, for the settings of a site, and the check of a GTIN, for the cells of a table.
 
 use crate::text::prefix;
 

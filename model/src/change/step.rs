@@ -7,7 +7,8 @@ use crate::item::Money;
 
 /// From this time on, the product had this price.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct PriceStep {
+#[schemars(rename = "PriceStep")]
+pub struct AmountStep {
     /// When the price was found.
     pub at_ms: i64,
     /// Null while the product is gone, or shows no price.
@@ -31,7 +32,7 @@ pub enum StepKind {
     Gone,
 }
 
-impl PriceStep {
+impl AmountStep {
     /// Returns the price if the product could be bought for it in this currency.
     pub fn offered_in(&self, currency: &str) -> Option<&Money> {
         self.price.as_ref().filter(|price| self.kind == StepKind::Offered && price.currency == currency)

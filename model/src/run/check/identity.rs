@@ -1,4 +1,5 @@
-//! What tells a tracked product from others. The grant and the result of a run carry it, and the price tracker compares it.
+//! What tells the item of a managed site from others. The grant and the result of a check carry it, and the application
+//! compares it.
 
 use std::collections::BTreeSet;
 

@@ -1,20 +1,24 @@
-//! The part of a run's result that is about a tracked product.
+//! The *check*: the run of a managed site, which reads one page and makes sure that it shows the expected item.
+//!
+//! The pipeline carries these values from the leader to the scraper and back. It reads only the [`Failure`], to retry and to
+//! judge the site's health. The application fills and compares the rest. The API shows the types with these comments.
 
-mod expected;
+mod expectation;
 mod identity;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use self::{
-    expected::{ExpectedProduct, PICTURE_WAIT_MAX_MS, is_same_picture},
+    expectation::{Expectation, PICTURE_WAIT_MAX_MS, is_same_picture},
     identity::Identity,
 };
 
 /// What a scraper has found at the address of a tracked product.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-pub struct ProductResult {
+#[schemars(rename = "ProductResult")]
+pub struct CheckResult {
     /// The settings with which it has read the page.
     pub settings: SettingsHashes,
     /// Why it has not read the product.
@@ -54,13 +58,15 @@ pub enum ProblemCause {
     /// The page answers 404 or 410.
     Missing,
     /// The page is a list, or shows no product.
-    NoProduct,
+    #[serde(rename = "no_product")]
+    NoItem,
     /// The page shows the product without a price.
     NoPrice,
     /// The picked amount is no longer the price.
     PickLost,
     /// The page shows another product.
-    OtherProduct,
+    #[serde(rename = "other_product")]
+    OtherItem,
     /// The page no longer has the chosen variant.
     VariantGone,
     /// The price has another currency than the target.
