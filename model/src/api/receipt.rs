@@ -31,7 +31,8 @@ pub struct Receipt {
     /// The item is older than the stored one, which stays. It fires no rule.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub outdated: bool,
-    /// The outdated item is in the history, at its own time. A leader of release 0.2.7 drops it instead.
+    /// The outdated item is in the history, at its own time.
+    // A leader of release 0.2.7 drops it instead.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub late: bool,
     /// Why the item is refused, if the conflict is not one of its `message_id`.

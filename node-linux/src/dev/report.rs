@@ -216,8 +216,9 @@ impl Snapshot {
             let seen = self.items_seen - before.finished_runs.seen;
             let published = self.published - before.finished_runs.published;
             lines.push(format!(
-                "scraper  run {} over: {seen} items seen, {published} new or changed",
-                self.runs_finished
+                "scraper  run {} over: {} seen, {published} new or changed",
+                self.runs_finished,
+                many(seen, "item")
             ));
         }
         lines.extend(self.findings.difference(&before.findings).map(|finding| format!("warning  {finding}")));

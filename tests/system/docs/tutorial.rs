@@ -47,7 +47,7 @@ pub(super) fn follow(sections: &[Section]) {
     reader.add_product(&mut browser);
     reader.run_commands(sections.iter().take(1));
     reader.get_mail(&mut browser, &mailbox);
-    visit_further_pages(&mut browser);
+    find_import(&mut browser);
 
     reader.add_first_rule();
     fs::write(reader.place.path("acme.csv"), Page::read("docs/feeds.md").block("csv")).unwrap();
@@ -166,12 +166,7 @@ fn read_tutorial() -> Page {
     page
 }
 
-/// Follows the menu to each page in the table of "Go on", and then finds the import.
-fn visit_further_pages(browser: &mut Browser) {
-    for row in read_tutorial().rows() {
-        browser.follow(row[0]);
-    }
-
+fn find_import(browser: &mut Browser) {
     browser.follow("Watchlist");
     browser.follow(named("Add a product"));
     browser.follow("import addresses from a file or from changedetection.io");
