@@ -50,8 +50,23 @@ pub trait Extension: Any + Send + Sync {
         Ok(())
     }
 
-    /// Lets the application's rows follow a site or an item, in the transaction that changes it.
-    async fn follow(&self, _write: &mut Write, _event: SourceEvent<'_>) -> Result<(), DatabaseError> {
+    /// Gives its rows of a site or feed the new name.
+    async fn rename_source(&self, _write: &mut Write, _old: &str, _new: &str) -> Result<(), DatabaseError> {
+        Ok(())
+    }
+
+    /// Deletes what a removed site or feed does not need if it is added again.
+    async fn remove_source(&self, _write: &mut Write, _name: &str) -> Result<(), DatabaseError> {
+        Ok(())
+    }
+
+    /// Deletes its rows that repeat values of a site or feed, because some or all of its items are erased.
+    async fn erase_source(&self, _write: &mut Write, _name: &str) -> Result<(), DatabaseError> {
+        Ok(())
+    }
+
+    /// Deletes its rows about the erased items with these [`keys`](crate::query::value::keys).
+    async fn erase_items(&self, _write: &mut Write, _keys: &str) -> Result<(), DatabaseError> {
         Ok(())
     }
 
@@ -67,24 +82,6 @@ pub trait Extension: Any + Send + Sync {
 
     /// Drops what the application keeps in memory, because a large file needs the room.
     fn free_memory(&self) {}
-}
-
-/// What has happened to a site or a feed, or to some of its items.
-#[derive(Clone, Copy, Debug)]
-pub enum SourceEvent<'a> {
-    /// It has got another name.
-    Renamed {
-        /// The old name.
-        from: &'a str,
-        /// The new name.
-        to: &'a str,
-    },
-    /// The source with this name is removed. It may be added again.
-    Removed(&'a str),
-    /// Some or all items of the source with this name are erased, so nothing may repeat their values.
-    Erased(&'a str),
-    /// The items with these [`keys`](crate::query::value::keys) no longer exist.
-    ItemsErased(&'a str),
 }
 
 /// The indexed columns by which an application finds the items that stand for one thing.

@@ -239,7 +239,7 @@ pub use self::{
     deferred::Deferred,
     definitions::latest::{DefinitionHead, Revised},
     erasure::job::{ErasureJob, IsList},
-    extension::{Extension, ItemCodes, NoExtension, SourceEvent},
+    extension::{Extension, ItemCodes, NoExtension},
     fence::{
         admission::{Owner, OwnerCheck},
         ownership::{Identity, Ownership},

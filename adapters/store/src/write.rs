@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 use crate::{
     confirmed::{AddedChanges, ConfirmedChanges},
     definitions::latest::DefinitionHead,
-    extension::{Extension, SourceEvent},
+    extension::Extension,
     fence::admission,
     query::session::{Parameters, Session},
     store::Store,
@@ -45,11 +45,6 @@ pub struct Write {
 }
 
 impl Write {
-    /// Lets the application follow a change of this transaction.
-    pub(crate) async fn announce(&mut self, event: SourceEvent<'_>) -> Result<(), DatabaseError> {
-        self.extension.clone().follow(self, event).await
-    }
-
     /// Adds the token to the transaction of a session, or returns [`DatabaseError::Fenced`].
     pub(crate) async fn begin(store: &Store, session: Session, token: &Token) -> Result<Self, DatabaseError> {
         Self::begin_for(store.required_owner().as_deref(), store, session, token).await

@@ -7,8 +7,8 @@
 //!
 //! New prices, goods that come and go, and a new date in a title are no differences.
 //!
-//! Each submodule compares one aspect: the `columns`, the `keys` of the rows, the sheets that are not read (`alternatives`), and
-//! the `end` of the file.
+//! Each submodule compares one aspect: the `columns`, the `keys` of the rows, the sheets that are not read (`alternatives`),
+//! and the `end` of the file.
 
 mod alternatives;
 mod columns;

@@ -32,7 +32,7 @@ pub struct AmountTerm {
     pub quote: String,
 }
 
-/// What a [`AmountTerm`] is about.
+/// What an [`AmountTerm`] is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum TermSubject {

@@ -6,6 +6,7 @@ use serde_json::json;
 use symphony_model::{
     alert::{Envelope, Event, Limit, MoneyLimits, Notice, Recipients, Rule, Rules, Scope, Watch},
     definition::{Definition, ManagedSites},
+    erasure::Target,
     health::{Condition, Health},
     records::Token,
     run::{
@@ -14,13 +15,17 @@ use symphony_model::{
     },
 };
 use symphony_prices_model::watchlist::{HealthNotice, ProductAlert, ProductView, TrackedSite};
-use symphony_prices_store::{Prices as _, ProductEdit, ProductRun, ProductSet, ProductTexts, Products, TrackedSites};
+use symphony_prices_store::{
+    MatchChoice, Prices as _, ProductEdit, ProductRun, ProductSet, ProductTexts, Products, TrackedSites,
+};
 use symphony_store::{Bundle, RunReport, Store};
 use symphony_tests::database::Database;
 
 use super::{
     alerts::{mails, rule, text},
     changes::{priced, run},
+    definitions,
+    erasure::{erase, tables_with},
     item, open_as_leader, promises,
 };
 
@@ -29,6 +34,8 @@ promises! {
         a_price_without_a_result_is_in_the_history_also_after_retention,
         a_webhook_gets_the_alert_of_a_change_and_that_of_its_check,
         a_product_begins_with_the_history_of_its_item,
+        the_rows_of_a_product_follow_its_site_until_that_is_erased,
+        a_store_without_the_tracker_judges_a_product_by_its_runs,
         a_repeated_result_is_one_check,
         the_unsent_notice_of_a_removed_product_is_withdrawn,
         a_notice_about_the_connection_waits_only_after_a_failed_check,
@@ -159,6 +166,43 @@ async fn a_product_begins_with_the_history_of_its_item(url: String) {
     assert_eq!(store.prices().product_histories(&["shop"]).await.unwrap()["shop"].steps.len(), 2);
     assert_eq!(store.prices().product_labels().await.unwrap()["shop"].own_title, Some(product.title));
     assert_eq!(store.prices().product_picture("shop").await.unwrap().as_deref(), Some("data:"));
+}
+
+async fn the_rows_of_a_product_follow_its_site_until_that_is_erased(url: String) {
+    let tracked = Tracked::open(&url).await;
+    let Tracked { store, token, site, .. } = &tracked;
+    let declare = async |sites: &[_]| store.declare(token, &definitions::scraper(1, sites), &[]).await.unwrap();
+    let own_tables = async |text| {
+        let mut tables = tables_with(&url, text).await;
+        tables.retain(|table| ["matches", "product_pictures", "tracked_products"].contains(&table.as_str()));
+        tables.sort();
+        tables
+    };
+    declare(&[definitions::site("shop", "a.example")]).await;
+    store.prices().keep_product_picture(token, site, "source", Some("data:")).await.unwrap();
+    assert!(store.prices().choose_match(token, &item(1).id, MatchChoice::Apart).await.unwrap());
+
+    declare(&[definitions::site("quixotry", "a.example")]).await;
+    assert_eq!(own_tables("quixotry").await, ["product_pictures", "tracked_products"]);
+    declare(&[]).await;
+    assert_eq!(own_tables("quixotry").await, ["tracked_products"]);
+
+    while store.settle_definitions(token).await.unwrap() {}
+    assert!(own_tables("").await.contains(&"matches".to_owned()));
+    erase(store, token, Target::Site("quixotry".into()), false).await;
+    assert_eq!(own_tables("").await, [""; 0]);
+}
+
+async fn a_store_without_the_tracker_judges_a_product_by_its_runs(url: String) {
+    let tracked = Tracked::open(&url).await;
+    tracked.check(10, Some(ProblemCause::PickLost)).await;
+    let store = Store::open(&url, None).await.unwrap();
+    let worst = store.worst_sites(&[], 0, (0, 9)).await.unwrap();
+    assert_eq!(
+        worst.iter().map(|site| (&*site.name, site.condition)).collect::<Vec<_>>(),
+        [("shop", Some(Condition::Broken))]
+    );
+    assert!(store.suspect_sites(&["shop"], 0).await.unwrap()["shop"].checks.is_none());
 }
 
 async fn the_text_of_a_row_changes_with_each_check(url: String) {

@@ -135,8 +135,8 @@ async fn sites_in_first_run<'a>(write: &mut Write, alerts: &'a [Raised]) -> Resu
 
 /// Orders the alerts for [`INSERT`]. If several rules report one change to one person, only the first alert is stored.
 ///
-/// Alerts that name a limit come first, because only the rule's own row has that limit. Then come those that name a compared site,
-/// for the same reason, and those that must not be left out as a repetition.
+/// Alerts that name a limit come first, because only the rule's own row has that limit. Then come those that name a
+/// compared site, for the same reason, and those that must not be left out as a repetition.
 fn most_detailed_first(alerts: &[Raised]) -> Vec<&Raised> {
     let mut ordered: Vec<_> = alerts.iter().collect();
     ordered.sort_by_key(|alert| {

@@ -13,7 +13,6 @@ use symphony_model::{
 
 use crate::changes::history;
 use crate::definitions::rows::{self, Row};
-use crate::extension::SourceEvent;
 use crate::lists::removed_feed;
 use crate::query::value;
 use crate::store::Store;
@@ -145,14 +144,14 @@ async fn save(write: &mut Write, before: &[Row], catalog: &Catalog) -> Result<()
             for statement in RENAME {
                 write.session.run(statement, &[&old.name, &new.name]).await?;
             }
-            write.announce(SourceEvent::Renamed { from: &old.name, to: &new.name }).await?;
+            write.extension.clone().rename_source(write, &old.name, &new.name).await?;
         }
         if new.state == State::Removed && row.is_none_or(|row| row.body.state != State::Removed) {
             if new.kind == Kind::Feed {
                 removed_feed::mark_lists(write, &new.name).await?;
             }
             write.session.run(HURRY_SUMMARY, &[&new.name]).await?;
-            write.announce(SourceEvent::Removed(&new.name)).await?;
+            write.extension.clone().remove_source(write, &new.name).await?;
         }
     }
     if !catalog.overruled.is_empty() {

@@ -5,7 +5,6 @@ use symphony_adapters::sql::DatabaseError;
 use symphony_model::erasure::{ErasureCounts, Target};
 
 use super::job::{ErasureJob, Steps};
-use crate::extension::SourceEvent;
 use crate::items::update;
 use crate::query::value;
 use crate::search::segments;
@@ -134,7 +133,7 @@ async fn erase_items(steps: &Steps<'_>, ids: &[String]) -> Result<(), DatabaseEr
             for statement in ITEMS {
                 write.session.run(statement, &[&keys]).await?;
             }
-            write.announce(SourceEvent::ItemsErased(&keys)).await?;
+            write.extension.clone().erase_items(&mut write, &keys).await?;
             write.session.run(update::REGROUP, &[]).await?;
         }
         write.commit_and_pause(begun).await?;

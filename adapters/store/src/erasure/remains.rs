@@ -5,7 +5,6 @@ use symphony_model::lists::LastList;
 use symphony_model::{erasure::Target, run::RunResult};
 
 use super::job::Steps;
-use crate::extension::SourceEvent;
 use crate::lists::last;
 use crate::notices::muted_limits;
 use crate::query::value;
@@ -50,7 +49,7 @@ pub(super) async fn erase(steps: &Steps<'_>) -> Result<(), DatabaseError> {
 
     let (mut write, begun) = steps.begin().await?;
     for name in &job.sources {
-        write.announce(SourceEvent::Erased(name)).await?;
+        write.extension.clone().erase_source(&mut write, name).await?;
         blank_findings(&mut write, name).await?;
         blank_last_list(&mut write, name, job.target.name()).await?;
     }

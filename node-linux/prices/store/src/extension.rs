@@ -1,4 +1,4 @@
-//! The tracker's part in each batch of items.
+//! The tracker's part in the transactions of the store.
 
 use std::sync::Arc;
 
@@ -16,13 +16,30 @@ use symphony_prices_model::{
     matching::mpn,
     watchlist::ProductSummary,
 };
-use symphony_store::{DatabaseError, Extension, ItemCodes, SourceEvent, query::row, write::Write};
+use symphony_store::{DatabaseError, Extension, ItemCodes, query::row, write::Write};
 use tokio::sync::Mutex;
 
 use crate::{
-    alerts, follow,
+    alerts,
     products::{comparison::CachedOffers, matching},
 };
+
+/// These give the rows of the site `$1` the name `$2`.
+const RENAME: [&str; 4] = [
+    "DELETE FROM tracked_products WHERE name = $2 AND name <> $1",
+    "UPDATE tracked_products SET name = $2 WHERE name = $1",
+    "DELETE FROM product_pictures WHERE name = $2 AND name <> $1",
+    "UPDATE product_pictures SET name = $2 WHERE name = $1",
+];
+
+/// Deletes what the removed site `$1` does not need if it is added again.
+const REMOVE: &str = "DELETE FROM product_pictures WHERE name = $1";
+
+/// These delete all rows of the site `$1`, which repeat its items. It gets new rows with its next run.
+const ERASE: [&str; 2] = ["DELETE FROM tracked_products WHERE name = $1", REMOVE];
+
+const ERASE_MATCHES: &str =
+    "DELETE FROM matches WHERE item_id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
 
 /// Makes a store compare offers, and raise the alerts about price and stock.
 #[derive(Default)]
@@ -63,8 +80,26 @@ impl Extension for PriceExtension {
         alerts::drop_repeats(write, alerts, changes).await
     }
 
-    async fn follow(&self, write: &mut Write, event: SourceEvent<'_>) -> Result<(), DatabaseError> {
-        follow::follow(write, event).await
+    async fn rename_source(&self, write: &mut Write, old: &str, new: &str) -> Result<(), DatabaseError> {
+        for statement in RENAME {
+            write.session.run(statement, &[&old, &new]).await?;
+        }
+        Ok(())
+    }
+
+    async fn remove_source(&self, write: &mut Write, name: &str) -> Result<(), DatabaseError> {
+        write.session.run(REMOVE, &[&name]).await.map(drop)
+    }
+
+    async fn erase_source(&self, write: &mut Write, name: &str) -> Result<(), DatabaseError> {
+        for statement in ERASE {
+            write.session.run(statement, &[&name]).await?;
+        }
+        Ok(())
+    }
+
+    async fn erase_items(&self, write: &mut Write, keys: &str) -> Result<(), DatabaseError> {
+        write.session.run(ERASE_MATCHES, &[&keys]).await.map(drop)
     }
 
     fn managed_sites(&self) -> &'static str {

@@ -1,7 +1,7 @@
 //! The tables of the price tracker, and its part in the transactions of the pipeline.
 //!
 //! - `extension`: joins each batch of items. It calls `products::matching` before the changes, and `alerts` after them.
-//! - `follow`: renames and erases the tracker's rows with their sites and items.
+//!   It also renames and erases the tracker's rows with their sites and items.
 //! - `products`: the items of several sites that are one product, and the shops behind them.
 //! - `watchlist`: tracked products. `watchlist::check` stores the result of a run.
 //!
@@ -11,7 +11,6 @@
 
 mod alerts;
 mod extension;
-mod follow;
 
 mod products {
     pub(crate) mod comparison;

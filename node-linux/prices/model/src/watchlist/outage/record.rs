@@ -94,6 +94,26 @@ impl OutageId {
     }
 }
 
+impl OutageKind {
+    /// Returns the kind as the keys of notices spell it. A released key never changes.
+    fn key(self) -> &'static str {
+        match self {
+            Self::Connection => "Connection",
+            Self::Access => "Access",
+            Self::Page(ProblemCause::Blocked) => "Page(Blocked)",
+            Self::Page(ProblemCause::Missing) => "Page(Missing)",
+            Self::Page(ProblemCause::NoItem) => "Page(NoProduct)",
+            Self::Page(ProblemCause::NoPrice) => "Page(NoPrice)",
+            Self::Page(ProblemCause::PickLost) => "Page(PickLost)",
+            Self::Page(ProblemCause::OtherItem) => "Page(OtherProduct)",
+            Self::Page(ProblemCause::VariantGone) => "Page(VariantGone)",
+            Self::Page(ProblemCause::Currency) => "Page(Currency)",
+            Self::Page(ProblemCause::Overdue) => "Page(Overdue)",
+            Self::Page(ProblemCause::Failed) => "Page(Failed)",
+        }
+    }
+}
+
 impl From<ProblemCause> for OutageKind {
     fn from(cause: ProblemCause) -> Self {
         if matches!(cause, ProblemCause::Blocked | ProblemCause::Failed) { Self::Access } else { Self::Page(cause) }
@@ -103,7 +123,7 @@ impl From<ProblemCause> for OutageKind {
 impl Outage {
     /// Returns its id.
     pub fn id(&self) -> OutageId {
-        OutageId { kind: format!("{:?}", self.kind), reported_at_ms: self.reported_at_ms }
+        OutageId { kind: self.kind.key().to_owned(), reported_at_ms: self.reported_at_ms }
     }
 
     /// Returns whether it is the loss of the connection, whose notice the check of any shop may have caused.
@@ -201,5 +221,21 @@ impl Outage {
         };
         let receivers = self.awaiting_end.extract_if(.., |receiver| receivers.contains(receiver)).collect();
         Some(OutageReport { notice, outage: self.id(), phase: Phase::End, receivers })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stored_outage_keeps_the_key_of_its_notices() {
+        for (stored, key) in [
+            (r#""access""#, "Access"),
+            (r#"{"page": "no_product"}"#, "Page(NoProduct)"),
+            (r#"{"page": "other_product"}"#, "Page(OtherProduct)"),
+        ] {
+            assert_eq!(serde_json::from_str::<OutageKind>(stored).unwrap().key(), key);
+        }
     }
 }
