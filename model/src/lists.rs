@@ -55,7 +55,7 @@ pub struct ListReport {
     /// Choices that leave little doubt, such as that of a net price beside a gross one.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
-    /// How it differs from the last list of its feed. Those that are its [doubts](PriceList::doubts) come first.
+    /// How it differs from the last list of its feed. Those that are its [doubts](ReceivedList::doubts) come first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schemars(skip)]
     pub differences: Vec<ListDifference>,
@@ -123,9 +123,9 @@ pub struct ShownRow {
     pub is_bad: bool,
 }
 
-/// A version of a file that belongs to a feed.
+/// A version of a file that belongs to a feed. It is a row of `price_lists`, which holds tables of every kind.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-pub struct PriceList {
+pub struct ReceivedList {
     /// Id of the row.
     pub id: i64,
     /// The settings that it is read with.
@@ -168,7 +168,7 @@ pub struct ListEffect {
     pub gone: u64,
 }
 
-impl PriceList {
+impl ReceivedList {
     /// Returns the first rows that show how it differs from the last list, each once.
     pub fn evidence(&self) -> Vec<String> {
         const ROWS_MAX: usize = 12;

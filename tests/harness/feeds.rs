@@ -3,7 +3,7 @@
 pub mod supplier;
 
 use sha2::{Digest as _, Sha256};
-use symphony_model::lists::PriceList;
+use symphony_model::lists::ReceivedList;
 use symphony_model::{feed::ListState, records::NewFile};
 use symphony_store::Store;
 use symphony_test_support::until;
@@ -25,7 +25,7 @@ pub async fn upload(database: &Database, path: &str, modified_at_ms: i64, conten
 }
 
 /// Returns the latest list with this content, unless the leader has yet to finish with it.
-pub async fn settled(database: &Database, sha256: &str) -> Option<PriceList> {
-    let latest = database.price_lists_of_file(sha256).await.ok()?.into_iter().next();
+pub async fn settled(database: &Database, sha256: &str) -> Option<ReceivedList> {
+    let latest = database.received_lists_of_file(sha256).await.ok()?.into_iter().next();
     latest.filter(|list| !matches!(list.state, ListState::Waiting | ListState::Accepted | ListState::Storing))
 }

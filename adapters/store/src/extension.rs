@@ -1,4 +1,4 @@
-//! The seam at which an application looks at a batch, in its transaction.
+//! The seam at which an application joins the transactions of the store.
 
 use std::any::Any;
 

@@ -18,7 +18,7 @@ mod keys;
 use crate::feed::ListState;
 use serde::{Deserialize, Serialize};
 
-use super::{ItemComparison, LastList, ListReading, PriceList, amount_moves::AmountMoves};
+use super::{ItemComparison, LastList, ListReading, ReceivedList, amount_moves::AmountMoves};
 
 /// Most rows that are shown for one difference.
 pub(super) const EVIDENCE_ROWS_MAX: usize = 3;
@@ -36,7 +36,7 @@ pub enum ListJudgement {
     Tell(Vec<ListDifference>),
     /// The list waits until the user accepts or dismisses it.
     Hold {
-        /// The differences that hold the list. If there are none, it [lacks most items](PriceList::lacks_most_items).
+        /// The differences that hold the list. If there are none, it [lacks most items](ReceivedList::lacks_most_items).
         grave: Vec<ListDifference>,
         /// The other differences. An accepted list is not compared again, so the user must see them now.
         slight: Vec<ListDifference>,
@@ -47,7 +47,7 @@ pub enum ListJudgement {
 
 impl ListJudgement {
     /// Writes the reasons and their evidence into a list, for its page and its mail.
-    pub fn record(self, list: &mut PriceList) {
+    pub fn record(self, list: &mut ReceivedList) {
         let (grave, slight, missing) = match self {
             Self::Store => (Vec::new(), Vec::new(), Vec::new()),
             Self::Tell(slight) => (Vec::new(), slight, Vec::new()),
@@ -73,7 +73,7 @@ pub struct ListDifference {
 /// `last` is the list that the feed has stored before. Without it, the list is held only if it lacks most items.
 /// `compare_more` adds what an application finds on each sheet, after the comparison of its columns.
 pub fn judge(
-    list: &PriceList,
+    list: &ReceivedList,
     last: Option<&LastList>,
     items: &ItemComparison,
     compare_more: impl Fn(&SheetPair<'_>, &mut Findings),
@@ -136,7 +136,7 @@ fn shortened(mut differences: Vec<ListDifference>) -> Vec<ListDifference> {
 /// One sheet of a list beside the same sheet of the last list.
 pub struct SheetPair<'a> {
     /// The whole list.
-    pub list: &'a PriceList,
+    pub list: &'a ReceivedList,
     /// The sheet in the last list. A new sheet is its own predecessor, so that its columns show no difference.
     pub before: &'a ListReading,
     /// The sheet in this list.
@@ -182,7 +182,7 @@ impl Findings {
 
 /// Compares each sheet that is read with its predecessor.
 fn compare_sheets(
-    list: &PriceList,
+    list: &ReceivedList,
     last: &ListReading,
     next: &ListReading,
     items: &ItemComparison,

@@ -7,7 +7,7 @@
 use crate::feed::FeedSettings;
 use serde::{Deserialize, Serialize};
 
-use super::{FeedMemory, PriceList};
+use super::{FeedMemory, ReceivedList};
 
 /// The start of their warning about stray bytes.
 const STRAY_BYTES: &str = "some characters cannot be read";
@@ -27,7 +27,7 @@ pub enum KeptEncoding {
 
 impl KeptEncoding {
     /// Returns what a feed keeps of a list that it has stored.
-    pub fn from_list(PriceList { settings, report, .. }: &PriceList) -> Self {
+    pub fn from_list(ReceivedList { settings, report, .. }: &ReceivedList) -> Self {
         match report.reading.as_ref().map(|reading| &reading.kept_encoding) {
             Some(known @ (Self::None | Self::Name(_))) => known.clone(),
             _ if settings.encoding.is_some() => Self::None,

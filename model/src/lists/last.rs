@@ -4,7 +4,7 @@ use crate::feed::ColumnRole;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    EmptyKeyCells, KeyColumn, ListColumn, ListKey, ListReading, PriceList, news::row_fingerprints,
+    EmptyKeyCells, KeyColumn, ListColumn, ListKey, ListReading, ReceivedList, news::row_fingerprints,
     outline::is_same_name,
 };
 
@@ -38,7 +38,7 @@ impl LastList {
     }
 
     /// Returns what a feed remembers when it has stored a list after the `last` one.
-    pub fn new(list: &PriceList, last: Option<&Self>) -> Self {
+    pub fn new(list: &ReceivedList, last: Option<&Self>) -> Self {
         let mut reading = list.report.reading.clone().unwrap_or_else(|| reading_of_columns(list));
         reading.kept_encoding = super::KeptEncoding::from_list(list);
         if let Some(Self { reading: before, .. }) = last {
@@ -96,7 +96,7 @@ impl LastList {
 }
 
 /// Returns the key and the column of prices of a list that a release has stored without its reading.
-fn reading_of_columns(PriceList { settings, report, .. }: &PriceList) -> ListReading {
+fn reading_of_columns(ReceivedList { settings, report, .. }: &ReceivedList) -> ListReading {
     const KEYS: [ColumnRole; 3] = [ColumnRole::Sku, ColumnRole::Gtin, ColumnRole::Name];
     let with_role = |role: ColumnRole| report.columns.iter().find(|column| column.field == role.name());
     let role_of = |column: &ListColumn| KEYS.into_iter().find(|role| role.name() == column.field);

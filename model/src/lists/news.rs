@@ -10,7 +10,7 @@ use crate::{
     text::fnv,
 };
 
-use super::{LastList, ListReport, PriceList, RowProblem};
+use super::{LastList, ListReport, ReceivedList, RowProblem};
 
 /// Why a list is worth a notice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,7 +35,7 @@ pub struct EarlierLists<'a> {
     /// The last stored list.
     pub last: Option<&'a LastList>,
     /// The list before this one, whatever became of it. In a feed of changes, an earlier version of the same file comes first.
-    pub preceding: Option<&'a PriceList>,
+    pub preceding: Option<&'a ReceivedList>,
 }
 
 /// The bad rows of an earlier list.
@@ -47,7 +47,7 @@ struct KnownRows {
 
 impl EarlierLists<'_> {
     /// Returns what is new about a list that is stored or set aside.
-    pub fn news(&self, list: &PriceList) -> Option<ListNews> {
+    pub fn news(&self, list: &ReceivedList) -> Option<ListNews> {
         match list.state {
             ListState::Stored => self.news_of_stored(list),
             _ if self.preceding.is_some_and(|preceding| is_set_aside_alike(list, preceding)) => None,
@@ -60,7 +60,7 @@ impl EarlierLists<'_> {
     }
 
     /// Returns the problems of a list's rows, the new ones first. A notice names only some.
-    pub fn new_problems_first<'l>(&self, list: &'l PriceList) -> Vec<&'l RowProblem> {
+    pub fn new_problems_first<'l>(&self, list: &'l ReceivedList) -> Vec<&'l RowProblem> {
         let problems = &list.report.problems;
         let mut ordered = match self.known_rows(list).first() {
             Some(known) => known.unknown(&list.report),
@@ -71,7 +71,7 @@ impl EarlierLists<'_> {
         ordered
     }
 
-    fn news_of_stored(&self, list: &PriceList) -> Option<ListNews> {
+    fn news_of_stored(&self, list: &ReceivedList) -> Option<ListNews> {
         let report = &list.report;
         if report.bad_rows > 0 && !self.known_rows(list).iter().any(|known| known.covers(report)) {
             return Some(ListNews::BadRows);
@@ -83,7 +83,7 @@ impl EarlierLists<'_> {
     }
 
     /// Returns the bad rows of the lists that this one continues, the closest first.
-    fn known_rows(&self, list: &PriceList) -> Vec<KnownRows> {
+    fn known_rows(&self, list: &ReceivedList) -> Vec<KnownRows> {
         // Several loggers may send their files to one feed of changes. A good file of one repairs no row of another.
         let same_file = self.preceding.filter(|preceding| {
             list.settings.changes_only && preceding.path == list.path && preceding.state == ListState::Stored
@@ -149,7 +149,7 @@ fn row_fingerprint(problem: &str) -> u32 {
 }
 
 /// Returns whether a list is set aside like the `preceding` one, and for no further cause.
-fn is_set_aside_alike(list: &PriceList, preceding: &PriceList) -> bool {
+fn is_set_aside_alike(list: &ReceivedList, preceding: &ReceivedList) -> bool {
     // In a feed of changes, another file has other data, and no later list brings them.
     if list.settings.changes_only && list.path != preceding.path {
         return false;
@@ -166,7 +166,7 @@ fn is_set_aside_alike(list: &PriceList, preceding: &PriceList) -> bool {
 }
 
 /// Returns why a list is refused or held, without the numbers and quotations that differ from file to file.
-fn causes(list: &PriceList) -> BTreeSet<String> {
+fn causes(list: &ReceivedList) -> BTreeSet<String> {
     let cause = |reason: &String| {
         let kept = with_quoting(reason).filter(|(char, is_quoted)| !is_quoted && char.is_alphabetic());
         kept.map(|(char, _)| char).collect()

@@ -6,7 +6,7 @@ use crate::{
 };
 use serde::Deserialize;
 
-use super::{ListEffect, PriceList};
+use super::{ListEffect, ReceivedList};
 
 /// Most newer lists that a late list with `changes_only` is compared with.
 const NEWER_LISTS_MAX: usize = 100;
@@ -90,7 +90,7 @@ impl ListVersion {
     }
 }
 
-impl PriceList {
+impl ReceivedList {
     /// Returns whether the list lacks more than half of the feed's items, although they are expected to stay.
     pub fn lacks_most_items(&self) -> bool {
         !self.settings.rows_come_and_go && self.effect.missing > self.effect.before / 2

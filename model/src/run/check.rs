@@ -9,10 +9,7 @@ mod identity;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use self::{
-    expectation::{Expectation, PICTURE_WAIT_MAX_MS, is_same_picture},
-    identity::Identity,
-};
+pub use self::{expectation::Expectation, identity::Identity};
 
 /// What a scraper has found at the address of a tracked product.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

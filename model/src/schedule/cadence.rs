@@ -25,15 +25,15 @@ const FIRST_RETRY_MAX_MS: i64 = 15 * 60_000;
 /// Each retry waits this many times as long as the one before.
 const BACKOFF_FACTOR: i64 = 4;
 
-/// The rounds of a host. Times are by the leader's clock.
+/// The rounds of a shop. Times are by the leader's clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Cadence {
     /// When the run was granted.
     pub granted_at_ms: i64,
-    /// When the host had its first round.
+    /// When the shop had its first round.
     pub first_round_at_ms: i64,
-    /// The shortest interval that a site of the host sets.
+    /// The shortest interval that a product of the shop sets.
     pub shortest_every_ms: Option<i64>,
 }
 

@@ -48,7 +48,7 @@ impl ListProgress {
         if self.fetched_at.is_some() && read_at > self.fetched_at {
             return Ok(None);
         }
-        Ok(Some(match pipeline.database.next_price_list().await? {
+        Ok(Some(match pipeline.database.next_received_list().await? {
             Some(next) => format!("the list {} after row {}", next.list.path, next.list.stored_row),
             None => "the leader's search for lists".to_owned(),
         }))

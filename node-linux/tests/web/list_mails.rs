@@ -23,8 +23,8 @@ async fn mails_after(leader: &Node, content: &str) -> Vec<String> {
     leader.store_file(1, "/a.csv", content.as_bytes()).await.unwrap();
     let sha256 = hex::encode(Sha256::digest(content));
     until("the list is read", async || {
-        let is_found = !database.price_lists_of_file(&sha256).await.unwrap().is_empty();
-        is_found && database.next_price_list().await.unwrap().is_none()
+        let is_found = !database.received_lists_of_file(&sha256).await.unwrap().is_empty();
+        is_found && database.next_received_list().await.unwrap().is_none()
     })
     .await;
 

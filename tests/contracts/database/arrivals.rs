@@ -36,11 +36,11 @@ async fn arrive(store: &Store, token: &Token, path: &str, modified_at_ms: i64) -
     store.store_file(token, &NewFile { modified_at_ms, ..file(path, path.as_bytes()) }, None).await.unwrap();
     let fetched = store.fetched_files(0).await.unwrap().into_iter().find(|file| file.path == path).unwrap();
     store
-        .add_price_list(token, &FeedSettings { name: "acme".into(), ..FeedSettings::default() }, &fetched)
+        .add_received_list(token, &FeedSettings { name: "acme".into(), ..FeedSettings::default() }, &fetched)
         .await
         .unwrap();
 
-    let mut next = store.next_price_list().await.unwrap().unwrap();
+    let mut next = store.next_received_list().await.unwrap().unwrap();
     if next.is_outdated {
         next.list.state = ListState::Outdated;
         store.set_list_aside(token, &mut next.list, None).await.unwrap();
@@ -54,7 +54,7 @@ async fn arrive(store: &Store, token: &Token, path: &str, modified_at_ms: i64) -
 async fn a_later_list_counts_whatever_its_time(url: String) {
     let (store, token) = open_as_leader(&url).await;
     assert!(arrive(&store, &token, "/a", 3_600_000).await && arrive(&store, &token, "/b", 1).await);
-    assert_eq!(store.latest_price_list("acme").await.unwrap().unwrap().path, "/b");
+    assert_eq!(store.latest_received_list("acme").await.unwrap().unwrap().path, "/b");
     assert_eq!(store.uploaded_list_times().await.unwrap()["acme"], 1);
 }
 
@@ -97,7 +97,7 @@ async fn only_a_list_of_another_version_is_read_again(url: String) {
     ] {
         store.keep_last_list(&token, "acme", &LastList { reader: Some(reader), sha256, ..last.clone() }).await.unwrap();
         store.renew_list_after_upgrade(&token, "acme").await.unwrap();
-        assert_eq!(store.next_price_list().await.unwrap().map(|next| next.list.path).as_deref(), expected);
+        assert_eq!(store.next_received_list().await.unwrap().map(|next| next.list.path).as_deref(), expected);
     }
 }
 

@@ -150,8 +150,8 @@ async fn no_table_has_the_text_of_an_erased_source(url: String) {
     }
     let feed = FeedSettings { name: "Quixotry Ltd".into(), ..FeedSettings::default() };
     let fetched = database.fetched_files(0).await.unwrap();
-    database.add_price_list(&token, &feed, fetched.iter().find(|file| is_list(&file.path)).unwrap()).await.unwrap();
-    let list = database.next_price_list().await.unwrap().unwrap().list;
+    database.add_received_list(&token, &feed, fetched.iter().find(|file| is_list(&file.path)).unwrap()).await.unwrap();
+    let list = database.next_received_list().await.unwrap().unwrap().list;
     super::guard::as_leader(&url, &token, &format!("UPDATE price_lists SET state = 'held' WHERE id = {}", list.id))
         .await;
 

@@ -198,7 +198,7 @@ async fn filled(url: &str) -> (Database, AnyConnection) {
     let watch = Watch { item_id: "a".into(), recipient: String::new(), price_below: None, back_in_stock: true };
     database.set_watch(&leader.token, &watch).await.unwrap();
     let list = FetchedFile { path: "/list".into(), sha256: "s".into(), modified_at_ms: 1, stored_at_ms: 1 };
-    database.add_price_list(&leader.token, &FeedSettings::default(), &list).await.unwrap();
+    database.add_received_list(&leader.token, &FeedSettings::default(), &list).await.unwrap();
     database.define_links(&leader.token, &[(&FeedSettings::default(), ListLink::default())]).await.unwrap();
     database.keep_last_list(&leader.token, "other", &LastList::default()).await.unwrap();
     database.declare(&leader.token, &scraper(1, &[site("other", "a")]), &[]).await.unwrap();

@@ -102,8 +102,8 @@ async fn a_list_of_changes_follows_the_earlier_version_of_its_file(url: String) 
         let mut preceding = Vec::new();
         for (modified_at_ms, path) in (1..).zip(["/a", "/b", "/a"]) {
             let file = FetchedFile { path: path.into(), sha256: String::new(), modified_at_ms, stored_at_ms: 1 };
-            store.add_price_list(&token, &feed, &file).await.unwrap();
-            let mut list = store.next_price_list().await.unwrap().unwrap().list;
+            store.add_received_list(&token, &feed, &file).await.unwrap();
+            let mut list = store.next_received_list().await.unwrap().unwrap().list;
             preceding.push(store.preceding_list(&list).await.unwrap().map(|list| list.path).unwrap_or_default());
 
             list.state = ListState::Held;

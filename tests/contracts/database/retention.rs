@@ -130,13 +130,13 @@ async fn the_lists_of_a_file_that_keeps_coming_do_not_pile_up(url: String) {
         last_ms = a_moment(&database).await;
         database.store_file(&token, &NewFile { modified_at_ms, ..file("/a", b"x") }).await.unwrap();
         database.mark_gone(&token, &[FileState { size: 1, ..state("/a", modified_at_ms) }]).await.unwrap();
-        database.add_price_list(&token, &feed, &database.fetched_files(last_ms).await.unwrap()[0]).await.unwrap();
-        let mut list = database.next_price_list().await.unwrap().unwrap().list;
+        database.add_received_list(&token, &feed, &database.fetched_files(last_ms).await.unwrap()[0]).await.unwrap();
+        let mut list = database.next_received_list().await.unwrap().unwrap().list;
         list.state = ListState::Stored;
         database.set_list_aside(&token, &mut list, None).await.unwrap();
     }
     delete_all(&database, &token, &Expired { files: last_ms, ..EVERYTHING }).await;
-    let left = database.price_lists_of_file(&file("/a", b"x").sha256).await.unwrap();
+    let left = database.received_lists_of_file(&file("/a", b"x").sha256).await.unwrap();
     assert_eq!(left.iter().map(|list| list.modified_at_ms).collect::<Vec<_>>(), [3]);
 }
 

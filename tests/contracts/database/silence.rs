@@ -86,8 +86,8 @@ async fn a_feed_is_silent_from_its_latest_list_on(url: String) {
     let check = async |since_ms| check(&database, &token, &silent(), Sender::Feed, since_ms).await;
 
     assert_eq!(check(500).await, [""; 0]);
-    database.add_price_list(&token, &feed, &list(100)).await.unwrap();
+    database.add_received_list(&token, &feed, &list(100)).await.unwrap();
     assert_eq!([check(100).await, check(500).await, check(600).await], [&[][..], &["shop"], &[]]);
-    database.add_price_list(&token, &feed, &list(700)).await.unwrap();
+    database.add_received_list(&token, &feed, &list(700)).await.unwrap();
     assert_eq!([check(600).await, check(600).await], [&["shop back"][..], &[]]);
 }

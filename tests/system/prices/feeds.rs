@@ -4,7 +4,7 @@ use libtest_mimic::Trial;
 use reqwest::StatusCode;
 use serde_json::json;
 use sqlx::{AnyConnection, AssertSqlSafe, Connection as _};
-use symphony_model::lists::PriceList;
+use symphony_model::lists::ReceivedList;
 use symphony_model::{
     change::{ChangeKind, ChangeQuery},
     feed::ListState,
@@ -68,7 +68,7 @@ fn rows(numbers: impl Iterator<Item = usize>) -> String {
         .fold("sku;name;price\n".to_owned(), |list, number| list + &format!("{number};Lamp {number};{number},50 €\n"))
 }
 
-async fn read(database: &Database, path: &str, modified_at_ms: i64, content: String) -> PriceList {
+async fn read(database: &Database, path: &str, modified_at_ms: i64, content: String) -> ReceivedList {
     let sha256 = upload(database, path, modified_at_ms, content).await;
     until("the end of a list", async || {
         settled(database, &sha256).await.filter(|it| it.modified_at_ms == modified_at_ms)
@@ -321,8 +321,8 @@ async fn offers(database: &Database) -> Vec<String> {
     offers
 }
 
-async fn accept(database: &Database, held: &PriceList) -> PriceList {
-    assert!(database.decide_price_list(held.id, ListState::Accepted).await.unwrap());
+async fn accept(database: &Database, held: &ReceivedList) -> ReceivedList {
+    assert!(database.decide_received_list(held.id, ListState::Accepted).await.unwrap());
     until("the accepted list", async || settled(database, &held.sha256).await).await
 }
 
@@ -348,7 +348,7 @@ fn a_list_that_means_something_else_waits(url: &str) {
         // The third list is held for the same cause as the second: most prices jump or vanish.
         assert_eq!(mails.iter().filter(|row| row.mail.key.contains("-held-")).count(), 3);
 
-        assert!(database.decide_price_list(held[3].id, ListState::Dismissed).await.unwrap());
+        assert!(database.decide_received_list(held[3].id, ListState::Dismissed).await.unwrap());
         assert_eq!(accept(database, &held[0]).await.state, ListState::Stored);
         // The feed remembers the accepted columns. A row without its key keeps the item of its name.
         let next = others[0].replace("150,00", "140,00").replace("P2", "");

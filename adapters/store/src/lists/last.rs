@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use serde::Deserialize;
 use serde_json::Value;
 use symphony_adapters::sql::DatabaseError;
-use symphony_model::lists::{ItemSummary, KeptEncoding, LastList, ListReading, PriceList};
+use symphony_model::lists::{ItemSummary, KeptEncoding, LastList, ListReading, ReceivedList};
 use symphony_model::{
     feed::link,
     item::Money,
@@ -85,7 +85,7 @@ impl Store {
         if let Some(LastList { reading, .. }) = &mut last
             && reading.kept_encoding == KeptEncoding::Unknown
             && let Some(id) = self.read(LAST_ENCODED, &[&feed]).await?.value()?
-            && let Some(list) = self.price_list(id).await?
+            && let Some(list) = self.received_list(id).await?
         {
             reading.kept_encoding = KeptEncoding::from_list(&list);
         }
@@ -115,9 +115,9 @@ impl Store {
     ///
     /// This is the fallback if [`Store::last_list`] returns none. Release 0.2.0 has no table `last_lists`, so after an
     /// upgrade from it, a feed has stored lists but no row there.
-    pub async fn last_stored_list(&self, feed: &str) -> Result<Option<PriceList>, DatabaseError> {
+    pub async fn last_stored_list(&self, feed: &str) -> Result<Option<ReceivedList>, DatabaseError> {
         let Some(id) = self.read(LAST_STORED, &[&feed]).await?.value()? else { return Ok(None) };
-        self.price_list(id).await
+        self.received_list(id).await
     }
 
     /// Stores the value that [`Store::last_list`] returns for a feed.

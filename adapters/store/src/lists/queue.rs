@@ -6,7 +6,7 @@
 
 use serde::Deserialize;
 use symphony_adapters::sql::DatabaseError;
-use symphony_model::lists::PriceList;
+use symphony_model::lists::ReceivedList;
 use symphony_model::{
     feed::{FeedSettings, ListState},
     records::Token,
@@ -74,7 +74,7 @@ pub struct FetchedFile {
 #[derive(Debug)]
 pub struct NextList {
     /// The list.
-    pub list: PriceList,
+    pub list: ReceivedList,
     /// Whether the list comes too late to change anything.
     pub is_outdated: bool,
     /// The ids of the newer lists that are stored.
@@ -88,7 +88,7 @@ impl Store {
     }
 
     /// Adds a file to the queue as a list of a feed, unless the feed has that version of the file already.
-    pub async fn add_price_list(
+    pub async fn add_received_list(
         &self,
         token: &Token,
         feed: &FeedSettings,
@@ -105,9 +105,9 @@ impl Store {
     }
 
     /// Returns the list to work on. A list that is partly stored comes first, and then the oldest that waits.
-    pub async fn next_price_list(&self) -> Result<Option<NextList>, DatabaseError> {
+    pub async fn next_received_list(&self) -> Result<Option<NextList>, DatabaseError> {
         let mut session = self.session().await?;
-        let Some(list) = session.run(NEXT, &[]).await?.first::<PriceList>()? else { return Ok(None) };
+        let Some(list) = session.run(NEXT, &[]).await?.first::<ReceivedList>()? else { return Ok(None) };
         let feed = versions::list_all(&mut session, &list.settings.name).await?;
 
         let chosen = feed.iter().find(|version| version.id == list.id);
@@ -130,27 +130,27 @@ impl Store {
     }
 
     /// Returns a list by its id.
-    pub async fn price_list(&self, id: i64) -> Result<Option<PriceList>, DatabaseError> {
+    pub async fn received_list(&self, id: i64) -> Result<Option<ReceivedList>, DatabaseError> {
         self.read(BY_ID, &[&id]).await?.first()
     }
 
     /// Returns the list that [precedes](symphony_model::lists::EarlierLists::preceding) another one.
-    pub async fn preceding_list(&self, list: &PriceList) -> Result<Option<PriceList>, DatabaseError> {
+    pub async fn preceding_list(&self, list: &ReceivedList) -> Result<Option<ReceivedList>, DatabaseError> {
         // A list of changes prefers an earlier list with the same path. A whole list replaces the latest list, whatever its path.
         // So it passes the empty path, which matches no file, and the ids alone decide.
         let preferred_path = if list.settings.changes_only { list.path.as_str() } else { "" };
         let id = self.read(PRECEDING, &[&list.settings.name, &list.id, &preferred_path]).await?.value()?;
         let Some(id) = id else { return Ok(None) };
-        self.price_list(id).await
+        self.received_list(id).await
     }
 
     /// Returns the latest lists with this content, the latest first.
-    pub async fn price_lists_of_file(&self, sha256: &str) -> Result<Vec<PriceList>, DatabaseError> {
+    pub async fn received_lists_of_file(&self, sha256: &str) -> Result<Vec<ReceivedList>, DatabaseError> {
         self.read(OF_FILE, &[&sha256]).await?.all()
     }
 
     /// Returns the newest list of a feed.
-    pub async fn latest_price_list(&self, feed: &str) -> Result<Option<PriceList>, DatabaseError> {
+    pub async fn latest_received_list(&self, feed: &str) -> Result<Option<ReceivedList>, DatabaseError> {
         let mut session = self.session().await?;
         let lists = versions::list_all(&mut session, feed).await?;
         match lists.iter().reduce(|newest, list| if list.is_newer_than(newest) { list } else { newest }) {
@@ -160,12 +160,12 @@ impl Store {
     }
 
     /// Returns the latest lists that need an operator.
-    pub async fn held_or_refused_lists(&self) -> Result<Vec<PriceList>, DatabaseError> {
+    pub async fn held_or_refused_lists(&self) -> Result<Vec<ReceivedList>, DatabaseError> {
         self.read(HELD_OR_REFUSED, &[]).await?.all()
     }
 
     /// Carries out an operator's decision about a list. Returns whether the list's state allows the decision.
-    pub async fn decide_price_list(&self, id: i64, decision: ListState) -> Result<bool, DatabaseError> {
+    pub async fn decide_received_list(&self, id: i64, decision: ListState) -> Result<bool, DatabaseError> {
         let mut write = self.write_for_current_leader().await?;
         let state =
             write.session.run("SELECT state FROM price_lists WHERE id = $1 FOR UPDATE", &[&id]).await?.value()?;

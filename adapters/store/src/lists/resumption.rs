@@ -42,7 +42,7 @@ impl Store {
     /// Undoes the retirement of the items of a feed with `changes_only`, in short transactions.
     ///
     /// A removal leaves a mark in the settings that are stored with the feed's lists: see `removed_feed`. Call this
-    /// before [`Store::renew_price_lists`], which replaces those settings, and so erases the mark.
+    /// before [`Store::renew_received_lists`], which replaces those settings, and so erases the mark.
     pub async fn resume_feed(&self, token: &Token, feed: &FeedSettings) -> Result<(), DatabaseError> {
         if !feed.changes_only {
             return Ok(());

@@ -8,7 +8,7 @@
 //! from a change by the supplier: see `symphony_model::change::reading`.
 
 use symphony_adapters::sql::DatabaseError;
-use symphony_model::lists::{FormerList, LastList, ListFields, PriceList, RowProblem};
+use symphony_model::lists::{FormerList, LastList, ListFields, ReceivedList, RowProblem};
 use symphony_model::{
     alert::{Notice, Rules},
     change::{
@@ -68,11 +68,11 @@ impl Store {
     pub async fn store_list_step(
         &self,
         token: &Token,
-        list: &mut PriceList,
+        list: &mut ReceivedList,
         ListStep { rows, gone, end, former, reader_since_ms, old_numbers }: ListStep<'_>,
         rules: &Rules,
         fields: Option<&ListFields>,
-        mail: impl FnOnce(&PriceList) -> Option<Notice>,
+        mail: impl FnOnce(&ReceivedList) -> Option<Notice>,
     ) -> Result<(), DatabaseError> {
         let mut write = self.write(token).await?;
         history::lock(&mut write).await?;
@@ -128,7 +128,7 @@ impl Store {
     pub async fn set_list_aside(
         &self,
         token: &Token,
-        list: &mut PriceList,
+        list: &mut ReceivedList,
         mail: Option<Notice>,
     ) -> Result<(), DatabaseError> {
         let mut write = self.write(token).await?;
@@ -160,7 +160,7 @@ impl ListReading<'_> {
     async fn store_rows(
         &self,
         write: &mut Write,
-        list: &mut PriceList,
+        list: &mut ReceivedList,
         mut rows: Vec<(u32, Item)>,
     ) -> Result<(), DatabaseError> {
         let &Self { rules, fields, former, reader_since_ms, old_numbers } = self;
@@ -206,7 +206,12 @@ impl ListReading<'_> {
     }
 
     /// Marks the items that the list lacks as gone, and counts them in `list`.
-    async fn mark_gone(&self, write: &mut Write, list: &mut PriceList, gone: &[String]) -> Result<(), DatabaseError> {
+    async fn mark_gone(
+        &self,
+        write: &mut Write,
+        list: &mut ReceivedList,
+        gone: &[String],
+    ) -> Result<(), DatabaseError> {
         let mut update = update::read(write, value::keys(gone.iter())?, self.rules).await?;
         let times = update.states.values().map(|state| state.time_after(list.started_at_ms, write.now_ms));
         let gone_at_ms = times.fold(list.started_at_ms, i64::max);
@@ -220,7 +225,7 @@ impl ListReading<'_> {
 async fn refuse_foreign_ids(
     write: &mut Write,
     update: &Update<'_>,
-    list: &mut PriceList,
+    list: &mut ReceivedList,
     rows: &mut Vec<(u32, Item)>,
 ) -> Result<(), DatabaseError> {
     let coming: Vec<_> = rows.iter().map(|(_, item)| item).collect();
@@ -244,7 +249,7 @@ async fn refuse_foreign_ids(
 }
 
 /// Begins a run of the feed.
-async fn start(write: &mut Write, list: &mut PriceList) -> Result<(), DatabaseError> {
+async fn start(write: &mut Write, list: &mut ReceivedList) -> Result<(), DatabaseError> {
     history::lock(write).await?;
     let mut runs = RunRows::read(write, &[&list.settings.name]).await?;
     let before = runs.get(&list.settings.name);
@@ -254,14 +259,14 @@ async fn start(write: &mut Write, list: &mut PriceList) -> Result<(), DatabaseEr
 }
 
 /// Ends the run, which causes its summary.
-async fn finish(write: &mut Write, list: &PriceList, mail: Option<Notice>) -> Result<(), DatabaseError> {
+async fn finish(write: &mut Write, list: &ReceivedList, mail: Option<Notice>) -> Result<(), DatabaseError> {
     let mut runs = RunRows::read(write, &[&list.settings.name]).await?;
     runs.finish(&list.settings.name, list.started_at_ms, &list.run_result(write.now_ms))?;
     runs.save(write).await?;
     insert_mail(write, list, mail).await
 }
 
-async fn insert_mail(write: &mut Write, list: &PriceList, mail: Option<Notice>) -> Result<(), DatabaseError> {
+async fn insert_mail(write: &mut Write, list: &ReceivedList, mail: Option<Notice>) -> Result<(), DatabaseError> {
     let Some(notice) = mail else { return Ok(()) };
     let subject = Subject::List { id: list.id, state: list.state };
     let receivers = receivers::usual(write, subject.kind()).await?;
@@ -269,8 +274,8 @@ async fn insert_mail(write: &mut Write, list: &PriceList, mail: Option<Notice>) 
 }
 
 /// Writes the row. The report is large, and is written only `with_report`.
-async fn save(write: &mut Write, list: &PriceList, with_report: bool) -> Result<(), DatabaseError> {
-    let PriceList { id, state, started_at_ms, stored_row, effect, report, doubts, .. } = list;
+async fn save(write: &mut Write, list: &ReceivedList, with_report: bool) -> Result<(), DatabaseError> {
+    let ReceivedList { id, state, started_at_ms, stored_row, effect, report, doubts, .. } = list;
     let effect = value::json(effect)?;
     let report = with_report.then(|| value::json(report)).transpose()?;
     write
@@ -281,7 +286,7 @@ async fn save(write: &mut Write, list: &PriceList, with_report: bool) -> Result<
 }
 
 /// Returns whether the feed of a list is being erased, or the list was erased while it was read.
-async fn is_erased(write: &mut Write, list: &PriceList) -> Result<bool, DatabaseError> {
+async fn is_erased(write: &mut Write, list: &ReceivedList) -> Result<bool, DatabaseError> {
     Ok(write.has_erased
         && (barriers::bars(&mut write.session, Probe::site(&list.settings.name)).await?
             || write.session.run("SELECT 1 FROM price_lists WHERE id = $1", &[&list.id]).await?.is_empty()))

@@ -1,7 +1,7 @@
 //! Compares the lists of a feed with each other.
 
 use symphony_adapters::sql::DatabaseError;
-use symphony_model::lists::{ListVersion, PriceList};
+use symphony_model::lists::{ListVersion, ReceivedList};
 use symphony_model::{
     change::reading::LIST_READER,
     feed::{FeedSettings, ListState},
@@ -39,7 +39,7 @@ const FORGET: &str = "DELETE FROM price_lists WHERE id = $1 AND state = $2";
 
 impl Store {
     /// Lets those lists of a feed be read again that are not outdated, and that were read with other settings.
-    pub async fn renew_price_lists(&self, token: &Token, feed: &FeedSettings) -> Result<(), DatabaseError> {
+    pub async fn renew_received_lists(&self, token: &Token, feed: &FeedSettings) -> Result<(), DatabaseError> {
         let settings = value::json(&feed.without_link())?;
         let mut write = self.write(token).await?;
         for (id, state) in chosen(&mut write.session, &feed.name, ListVersion::follows_settings).await? {
@@ -54,7 +54,7 @@ impl Store {
             return Ok(());
         };
         // If this version has refused the last list, an older one must not take its place.
-        let is_last = |list: &PriceList| last.sha256.as_ref().is_none_or(|sha256| *sha256 == list.sha256);
+        let is_last = |list: &ReceivedList| last.sha256.as_ref().is_none_or(|sha256| *sha256 == list.sha256);
         let Some(list) = self.last_stored_list(feed).await?.filter(is_last) else { return Ok(()) };
 
         let mut write = self.write(token).await?;
@@ -77,7 +77,7 @@ impl Store {
     pub async fn renew_dated_lists(&self, token: &Token, feed: &str, now_ms: i64) -> Result<(), DatabaseError> {
         let in_force = chosen(&mut self.session().await?, feed, ListVersion::is_in_force).await?;
         for (id, state) in in_force {
-            let until_ms = self.price_list(id).await?.and_then(|list| list.valid_until_ms());
+            let until_ms = self.received_list(id).await?.and_then(|list| list.valid_until_ms());
             if until_ms.is_some_and(|until_ms| until_ms <= now_ms) {
                 self.write(token).await?.finish(READ_AGAIN, &[&id, &state.name()]).await?;
             }
@@ -86,7 +86,7 @@ impl Store {
     }
 
     /// Deletes some lists whose files retention has deleted.
-    pub async fn forget_price_lists(&self, token: &Token) -> Result<(), DatabaseError> {
+    pub async fn forget_received_lists(&self, token: &Token) -> Result<(), DatabaseError> {
         let mut forgotten = Vec::new();
         for feed in self.read(FEEDS_WITHOUT_FILES, &[]).await?.column::<String>()? {
             forgotten.extend(chosen(&mut self.session().await?, &feed, ListVersion::is_forgotten).await?);
@@ -112,7 +112,7 @@ pub(crate) async fn outdate(write: &mut Write, feed: &str) -> Result<(), Databas
 
 /// Marks the list before this one as outdated if it has the same state. A list with `changes_only` stays, because the
 /// later list need not repeat its changes.
-pub(crate) async fn replace_repeated(write: &mut Write, list: &PriceList) -> Result<(), DatabaseError> {
+pub(crate) async fn replace_repeated(write: &mut Write, list: &ReceivedList) -> Result<(), DatabaseError> {
     let lists = list_all(&mut write.session, &list.settings.name).await?;
     let before = lists.iter().find(|other| other.id < list.id).filter(|before| before.state == list.state);
     if let Some(before) = before.filter(|before| !before.changes_only) {

@@ -13,7 +13,7 @@ use crate::feed::ColumnRole;
 
 use super::Findings;
 use crate::lists::{
-    ItemComparison, ItemSummary, ListReading, PriceList,
+    ItemComparison, ItemSummary, ListReading, ReceivedList,
     comparison::{Cases, plain},
 };
 
@@ -28,7 +28,7 @@ const MOVED_MIN: u64 = 2;
 const SIMILARITY_MIN: f64 = 0.6;
 
 pub(super) fn compare(
-    list: &PriceList,
+    list: &ReceivedList,
     before: &ListReading,
     now: &ListReading,
     items: &ItemComparison,
@@ -51,7 +51,7 @@ pub(super) fn compare(
 }
 
 /// Finds missing items that the list has under other numbers.
-fn find_new_numbers(list: &PriceList, items: &ItemComparison, findings: &mut Findings) {
+fn find_new_numbers(list: &ReceivedList, items: &ItemComparison, findings: &mut Findings) {
     let ItemComparison { respelled, sample, stored, .. } = items;
     if respelled.count > 0 {
         let reason = "article numbers are written differently, as without their leading zeros, so goods would start new histories";

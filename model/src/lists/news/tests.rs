@@ -7,10 +7,10 @@ const NO_KEY: &str = "it is empty, so the item cannot be told from others";
 const NO_PRICE: &str = r#""ask 1" is no price"#;
 
 /// Returns a stored list with a bad row for each of the `problems`.
-fn stored(problems: &[&str]) -> PriceList {
+fn stored(problems: &[&str]) -> ReceivedList {
     let problem = |(row, text): (u32, &&str)| RowProblem { sheet: None, row, column: None, text: (*text).to_owned() };
     let problems: Vec<_> = (2..).zip(problems).map(problem).collect();
-    PriceList {
+    ReceivedList {
         id: 1,
         settings: FeedSettings::default(),
         path: "/a.csv".into(),
@@ -26,17 +26,17 @@ fn stored(problems: &[&str]) -> PriceList {
     }
 }
 
-fn refused(reason: &str) -> PriceList {
+fn refused(reason: &str) -> ReceivedList {
     let report = ListReport { refusal: Some(reason.into()), ..ListReport::default() };
-    PriceList { state: ListState::Refused, report, ..stored(&[]) }
+    ReceivedList { state: ListState::Refused, report, ..stored(&[]) }
 }
 
-fn held(doubts: &[&str]) -> PriceList {
-    PriceList { state: ListState::Held, doubts: doubts.iter().map(ToString::to_string).collect(), ..stored(&[]) }
+fn held(doubts: &[&str]) -> ReceivedList {
+    ReceivedList { state: ListState::Held, doubts: doubts.iter().map(ToString::to_string).collect(), ..stored(&[]) }
 }
 
 /// Returns for each of a feed's lists whether it has a notice. The feed's memory passes through JSON, as at a restart.
-fn notices<const N: usize>(lists: [PriceList; N]) -> [bool; N] {
+fn notices<const N: usize>(lists: [ReceivedList; N]) -> [bool; N] {
     let mut last: Option<LastList> = None;
     let mut preceding = None;
     lists.map(|list| {
@@ -97,7 +97,7 @@ fn in_a_feed_of_changes_a_good_file_repairs_no_row_of_another() {
     let last = LastList::new(&stored(&[]), None);
     for (changes_only, news) in [(true, None), (false, Some(ListNews::BadRows))] {
         let list =
-            PriceList { settings: FeedSettings { changes_only, ..FeedSettings::default() }, ..stored(&[NO_KEY]) };
+            ReceivedList { settings: FeedSettings { changes_only, ..FeedSettings::default() }, ..stored(&[NO_KEY]) };
         assert_eq!(EarlierLists { last: Some(&last), preceding: Some(&list) }.news(&list), news);
     }
 }
@@ -117,26 +117,29 @@ fn a_list_that_is_refused_for_the_same_cause_has_one_notice() {
 #[test]
 fn a_held_list_has_another_notice_only_for_a_further_cause() {
     let effect = ListEffect { before: 10, missing: 9, ..ListEffect::default() };
-    let short = PriceList { effect, ..held(&[]) };
+    let short = ReceivedList { effect, ..held(&[]) };
     let lists = [held(&["net"]), held(&["net"]), held(&["net", "cut off"]), held(&["cut off"]), short.clone(), short];
     assert_eq!(notices(lists), [true, false, true, false, true, false]);
 }
 
 #[test]
 fn the_error_pages_of_a_link_have_one_notice() {
-    let lists = ["it is a web page", "it is empty"].map(|it| PriceList { path: "url:a/b".into(), ..refused(it) });
+    let lists = ["it is a web page", "it is empty"].map(|it| ReceivedList { path: "url:a/b".into(), ..refused(it) });
     assert_eq!(notices(lists), [true, false]);
 }
 
 #[test]
 fn an_upload_has_a_notice_for_each_new_cause() {
     let reasons = ["it is a web page", "it is empty", "it is empty"];
-    assert_eq!(notices(reasons.map(|it| PriceList { path: "upload:a/b".into(), ..refused(it) })), [true, true, false]);
+    assert_eq!(
+        notices(reasons.map(|it| ReceivedList { path: "upload:a/b".into(), ..refused(it) })),
+        [true, true, false]
+    );
 }
 
 #[test]
 fn in_a_feed_of_changes_each_refused_file_has_a_notice() {
-    let file = |path: &str| PriceList {
+    let file = |path: &str| ReceivedList {
         settings: FeedSettings { changes_only: true, ..FeedSettings::default() },
         path: path.to_owned(),
         ..refused("no row can be read")

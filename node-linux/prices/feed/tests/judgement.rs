@@ -5,12 +5,12 @@ use symphony_model::{
     feed::ColumnRole,
     lists::{
         EmptyKeyCells, ItemComparison, ItemSummary, KeyColumn, LastList, ListJudgement, ListReading, ListSample,
-        PriceList, SampledRow, judge,
+        ReceivedList, SampledRow, judge,
     },
 };
 
 /// Returns a list with these headings, of which the first is the key and the second the price.
-fn list(headings: &[&str], settings: &Value) -> PriceList {
+fn list(headings: &[&str], settings: &Value) -> ReceivedList {
     let fields = ["sku", "price"].into_iter().chain(std::iter::repeat("other"));
     let columns = headings.iter().zip(fields).map(|(it, field)| json!({"letter": "", "heading": it, "field": field}));
     let key = json!({"columns": [{"heading": headings[0], "role": "sku"}]});
@@ -26,7 +26,7 @@ fn list(headings: &[&str], settings: &Value) -> PriceList {
 }
 
 /// Returns the number of reasons to hold a list with these prices, whose items have cost 10 EUR.
-fn holds(last: &LastList, list: &PriceList, prices: &[&str]) -> usize {
+fn holds(last: &LastList, list: &ReceivedList, prices: &[&str]) -> usize {
     let item = |id: usize, price: &str| ItemSummary {
         id: id.to_string(),
         price: price.parse().ok(),

@@ -87,6 +87,7 @@ pub use self::{
     offer::{ProductOffer, named_by},
     order::Order,
     outage::{HealthNotice, Outage, OutageCheck, OutageId, OutageReport, Outages},
+    picture::wants_picture,
     problem::ProductProblem,
     product::{Product, ProductSummary},
     recent::PriceRange,

@@ -5,7 +5,7 @@ use symphony_model::{
     run::check::{CheckResult, Expectation, Failure, Identity, ProblemCause},
     stock::Stock,
 };
-use symphony_prices_model::identity;
+use symphony_prices_model::{identity, watchlist::wants_picture};
 use symphony_scraper::page_reader::{Checked, CrawlCheck, CrawlEnd, NoItem};
 
 /// Longest title of another product, in characters. The detail of a failure must have room for the prices too.
@@ -89,7 +89,7 @@ impl CrawlCheck for ProductCheck {
         let other = self.other_product.map(|other| Box::new(other.identity));
         Checked {
             result: CheckResult { settings: self.expected.settings, failure, named_variant: end.named_variant, other },
-            picture: self.picture.filter(|url| self.expected.wants_picture(url, end.at_ms)),
+            picture: self.picture.filter(|url| wants_picture(&self.expected, url, end.at_ms)),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Turns the bytes of a file into rows of cells. `table` is the entry point.
 //!
 //! - `archive`, `detect`, `encoding`, `charset`: unpack a file, and find its format and its encoding.
-//! - `csv`, `json`, `workbook`, `xml_products`: the readers. The last two share the tokenizer in `xml`.
+//! - `csv`, `json`, `workbook`, `xml_records`: the readers. The last two share the tokenizer in `xml`.
 //! - `names`: what the names in XML and JSON say about the structure of a list.
 //! - `inheritance`, `outer_currency`: what a row gets from its product, and from the document, in both.
 //! - `empty_document`: recognises either without rows.
@@ -25,4 +25,4 @@ pub(crate) mod table;
 pub(crate) mod texts;
 mod workbook;
 mod xml;
-mod xml_products;
+mod xml_records;

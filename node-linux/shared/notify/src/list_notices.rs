@@ -1,6 +1,6 @@
 //! The wording of what became of a price list, for its mail and its page.
 
-use symphony_model::lists::{EarlierLists, ListEffect, ListNews, PriceList};
+use symphony_model::lists::{EarlierLists, ListEffect, ListNews, ReceivedList};
 use symphony_model::{
     alert::Notice,
     feed::{ColumnRole, ListState},
@@ -22,7 +22,7 @@ pub fn list_page(sha256: &str) -> String {
 }
 
 /// Returns where a list stands, in sentences.
-pub fn describe_list_state(list: &PriceList) -> String {
+pub fn describe_list_state(list: &ReceivedList) -> String {
     let ListEffect { new, changed, gone, .. } = list.effect;
     match list.state {
         ListState::Waiting | ListState::Accepted => "The list waits to be read.".to_owned(),
@@ -45,13 +45,13 @@ pub fn describe_list_state(list: &PriceList) -> String {
 }
 
 /// Returns a further sentence with the differences that do not hold a list, or nothing.
-fn slight_differences(list: &PriceList, opening: &str) -> String {
+fn slight_differences(list: &ReceivedList, opening: &str) -> String {
     let differences = list.report.differences.iter().skip(list.doubts.len());
     let slight: Vec<_> = differences.map(|difference| difference.reason.as_str()).collect();
     if slight.is_empty() { String::new() } else { format!(" {opening}: {}.", slight.join("; ")) }
 }
 
-fn why_held(list: &PriceList) -> String {
+fn why_held(list: &ReceivedList) -> String {
     let ListEffect { before, missing, .. } = list.effect;
     let items = many(before, "item");
     let doubts = list.doubts.join("; ");
@@ -77,8 +77,8 @@ fn why_held(list: &PriceList) -> String {
 
 impl Notices {
     /// Returns the notice about a list, unless it has nothing new to tell after the `earlier` ones.
-    pub fn price_list(&self, list: &PriceList, earlier: EarlierLists<'_>) -> Option<Notice> {
-        let PriceList { report, settings, .. } = list;
+    pub fn list_outcome(&self, list: &ReceivedList, earlier: EarlierLists<'_>) -> Option<Notice> {
+        let ReceivedList { report, settings, .. } = list;
         let description = match earlier.news(list)? {
             ListNews::Differs => "differs from the last list, and waits for you".to_owned(),
             ListNews::LacksMostItems => "lacks most items, and waits for you".to_owned(),
@@ -128,7 +128,7 @@ mod tests {
                     "attempts": 0, "started_at_ms": 0, "stored_row": 0, "effect": {"before": 9, "missing": 8},
                     "doubts": doubts, "report": {},
                 });
-                let mut list: PriceList = serde_json::from_value(list).unwrap();
+                let mut list: ReceivedList = serde_json::from_value(list).unwrap();
                 let headings = [(role.to_owned(), "A".to_owned())].into();
                 list.report.reading = Some(ListReading { headings, ..ListReading::default() });
                 assert_eq!(describe_list_state(&list).contains("`rows_come_and_go = true`"), is_named, "{role}");

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, ops::ControlFlow};
 
 use serde_json::{Value, json};
 use symphony_feed::{StoredItems, check_changes};
-use symphony_model::lists::{FeedMemory, ItemComparison, ItemSummary, LastList, ListJudgement, PriceList, judge};
+use symphony_model::lists::{FeedMemory, ItemComparison, ItemSummary, LastList, ListJudgement, ReceivedList, judge};
 use symphony_model::{
     feed::ListState,
     item::{Fingerprint, Item},
@@ -25,7 +25,7 @@ pub(crate) struct Buyer {
     /// The items that are not gone, by their ids.
     pub(crate) items: BTreeMap<String, Item>,
     /// The latest list, with the number of the rows that have changed an item in `effect.changed`.
-    pub(crate) list: PriceList,
+    pub(crate) list: ReceivedList,
     last: Option<LastList>,
 }
 

@@ -5,10 +5,7 @@
 //! days in a row, and then about once a week.
 
 use serde::{Deserialize, Serialize};
-use symphony_model::{
-    run::check::{PICTURE_WAIT_MAX_MS, is_same_picture},
-    text::fnv,
-};
+use symphony_model::{run::check::Expectation, text::fnv};
 
 use super::product::Product;
 
@@ -16,6 +13,9 @@ use super::product::Product;
 /// the attempt.
 const FIRST_WAIT_MS: i64 = 20 * 3600 * 1000;
 const FIRST_FAILURES: u32 = 5;
+
+/// The wait for a picture that keeps failing. Each attempt costs a write, and some pictures never come.
+const PICTURE_WAIT_MAX_MS: i64 = 7 * 24 * 3600 * 1000;
 
 /// The next attempt at a picture that has failed.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
@@ -47,10 +47,21 @@ impl Product {
     }
 }
 
+/// Returns whether a check should fetch the picture at `url`.
+pub fn wants_picture(expected: &Expectation, url: &str, now_ms: i64) -> bool {
+    let is_known = expected.picture_source.as_deref().is_some_and(|known| is_same_picture(known, url));
+    // A time beyond the longest wait comes from a clock that was ahead.
+    let is_due = |at_ms: i64| !(1..=PICTURE_WAIT_MAX_MS).contains(&at_ms.saturating_sub(now_ms));
+    !is_known || expected.picture_retry_at_ms.is_some_and(is_due)
+}
+
+/// Compares two URLs without their queries, which shops vary.
+fn is_same_picture(one: &str, other: &str) -> bool {
+    one.split('?').next() == other.split('?').next()
+}
+
 #[cfg(test)]
 mod tests {
-    use symphony_model::run::check::Expectation;
-
     use super::*;
 
     const DAY_MS: i64 = 24 * 3600 * 1000;
@@ -58,7 +69,7 @@ mod tests {
     fn wants(product: &Product, url: &str, now_ms: i64) -> bool {
         let picture_source = product.baseline.picture_source.clone();
         let picture_retry_at_ms = product.picture_retry_at_ms();
-        Expectation { picture_source, picture_retry_at_ms, ..Expectation::default() }.wants_picture(url, now_ms)
+        wants_picture(&Expectation { picture_source, picture_retry_at_ms, ..Expectation::default() }, url, now_ms)
     }
 
     #[test]

@@ -13,9 +13,10 @@ use symphony_web::{
     ui::{
         frame::layout::Frames,
         stored_items::{
+            amount_history,
             chart::{ChartView, OtherLines},
             item::{self, Additions, Content, ItemPage},
-            items, price_history,
+            items,
         },
         widgets::time,
     },
@@ -94,7 +95,8 @@ pub(crate) async fn other_lines(
     let mut lines = Vec::new();
     for rival in rivals {
         let site = &rival.stored.item.site;
-        lines.push((labels.name(site).unwrap_or(site).to_owned(), price_history::history(&web.database, rival).await?));
+        lines
+            .push((labels.name(site).unwrap_or(site).to_owned(), amount_history::history(&web.database, rival).await?));
     }
     Ok(OtherLines { lines, switch: html! { a href=(url) { "Show only this source" } } })
 }

@@ -14,7 +14,7 @@ use super::{
     json::JsonRecords,
     kept_rows::KeptRows,
     workbook::{self, Workbook, html},
-    xml_products::XmlProducts,
+    xml_records::XmlRecords,
 };
 use crate::{
     cell::{Visitor, finish},
@@ -51,7 +51,7 @@ pub(crate) struct Table {
 enum Format {
     Text(Box<Text>),
     Html(Box<Text>),
-    Xml(Box<XmlProducts>),
+    Xml(Box<XmlRecords>),
     Json(Box<JsonRecords>),
     /// The string tells a report how the file was encoded and packed, such as ", in a gzip file". It may be empty.
     Workbook(Box<Workbook>, String),
@@ -215,7 +215,7 @@ impl Format {
             TextFormat::Html => Ok(Self::Html(Box::new(text))),
             TextFormat::ExcelXml => Ok(workbook(Workbook::from_excel_xml(text)?, encoding)),
             TextFormat::FlatOds => Ok(workbook(Workbook::from_flat_ods(text)?, encoding)),
-            TextFormat::Xml => Ok(Self::Xml(Box::new(XmlProducts::open(text, settings)?))),
+            TextFormat::Xml => Ok(Self::Xml(Box::new(XmlRecords::open(text, settings)?))),
         }
     }
 

@@ -13,7 +13,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use symphony_adapters::http::Problem;
 use symphony_model::feed::ListState;
-use symphony_model::lists::PriceList;
+use symphony_model::lists::ReceivedList;
 use symphony_notify::describe_list_state;
 use symphony_routes::problem::read_failed;
 use symphony_service::{
@@ -69,7 +69,7 @@ pub(crate) async fn decide(web: &WebState, id: i64, decision: Decision) -> Resul
         Decision::Retry => ListState::Waiting,
         Decision::Dismiss => ListState::Dismissed,
     };
-    match web.database.decide_price_list(id, state).await {
+    match web.database.decide_received_list(id, state).await {
         Ok(true) => Ok(()),
         Ok(false) => Err(Problem::not_found("no list of this id waits for this decision")),
         Err(error) => Err(Problem::unavailable(format!("the decision was not stored: {error}"), RETRY_AFTER)),
@@ -92,11 +92,11 @@ async fn list(State(web): State<WebState>) -> Result<Json<Vec<HeldList>>, Proble
     Ok(Json(lists.into_iter().map(HeldList::from).collect()))
 }
 
-impl From<PriceList> for HeldList {
-    fn from(list: PriceList) -> Self {
+impl From<ReceivedList> for HeldList {
+    fn from(list: ReceivedList) -> Self {
         let reason = describe_list_state(&list);
         let evidence = list.evidence();
-        let PriceList { id, settings, path, sha256, state, .. } = list;
+        let ReceivedList { id, settings, path, sha256, state, .. } = list;
         Self { id, feed: settings.name, path, sha256, state: state.name(), reason, evidence }
     }
 }

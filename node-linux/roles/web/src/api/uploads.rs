@@ -104,7 +104,7 @@ async fn store(
     web.database.mark_gone(&fence, &[state]).await.map_err(failed)?;
     if let Some(feed) = feed.filter(|feed| feeds.is_active(feed)) {
         let file = FetchedFile { path: file.path, sha256: file.sha256, modified_at_ms, stored_at_ms: modified_at_ms };
-        web.database.add_price_list(&fence, feed, &file).await.map_err(failed)?;
+        web.database.add_received_list(&fence, feed, &file).await.map_err(failed)?;
     }
     Ok(Json(Upload { sha256, path, pages: None }))
 }

@@ -81,7 +81,7 @@ pub(crate) async fn run(web: WebState) {
         let cycle = async {
             let feeds = Arc::clone(&web.definitions.current().await?.feeds);
             let without_list = find_lists(&web, &feeds, &token, &mut search).await?;
-            let Some(next) = web.database.next_price_list().await? else { return Ok(without_list) };
+            let Some(next) = web.database.next_received_list().await? else { return Ok(without_list) };
             // The storing of this list was interrupted. `import` completes it as it was begun, even if a date in the
             // list has passed since. So the next cycle checks the dates again.
             if let Some(search) = search.as_mut().filter(|_| next.list.state == ListState::Storing) {
@@ -130,7 +130,7 @@ async fn find_lists(
             for feed in feeds.active() {
                 database.resume_feed(token, feed).await?;
                 database.renew_list_after_upgrade(token, &feed.name).await?;
-                database.renew_price_lists(token, feed).await?;
+                database.renew_received_lists(token, feed).await?;
             }
             search.insert(Search {
                 token: token.clone(),
@@ -174,7 +174,7 @@ async fn find_lists(
             if let Some(feed) =
                 feeds.for_path(&file.path).filter(|feed| feeds.is_active(feed) && !search.seen.contains(&file))
             {
-                database.add_price_list(token, feed, &file).await?;
+                database.add_received_list(token, feed, &file).await?;
                 search.seen.insert(file);
             }
         }

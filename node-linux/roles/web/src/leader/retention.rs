@@ -53,7 +53,7 @@ async fn delete_expired(web: &WebState, token: &Token) -> Result<(), DatabaseErr
         })
         .await?;
     }
-    web.database.forget_price_lists(token).await?;
+    web.database.forget_received_lists(token).await?;
     let mut total = Deleted::default();
     for (limits, since_ms) in web.config.retention.periods(web.database.retention_start_ms().await?) {
         let expired = web.database.expired(&(&limits).into()).await?;

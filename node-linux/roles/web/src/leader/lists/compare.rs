@@ -5,7 +5,7 @@
 //! from this list.
 
 use symphony_feed::CheckedList;
-use symphony_model::lists::{FeedMemory, FormerList, ItemComparison, LastList, ListEffect, PriceList};
+use symphony_model::lists::{FeedMemory, FormerList, ItemComparison, LastList, ListEffect, ReceivedList};
 use symphony_model::{change::reading::Cause, feed::ListState, records::Token};
 use symphony_store::{DatabaseError, Store};
 
@@ -47,7 +47,7 @@ pub(super) async fn last_list(
 /// this previous list lacks too is one.
 pub(super) async fn items(
     database: &Store,
-    list: &PriceList,
+    list: &ReceivedList,
     checked: &mut CheckedList,
     last: Option<&LastList>,
     former: Option<&FormerList>,
@@ -82,7 +82,7 @@ pub(super) async fn items(
 /// items.
 async fn unlisted_items(
     database: &Store,
-    list: &PriceList,
+    list: &ReceivedList,
     checked: &mut CheckedList,
 ) -> Result<(u64, Missing), DatabaseError> {
     let mut unlisted = Missing::default();

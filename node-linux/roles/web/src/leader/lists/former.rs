@@ -9,7 +9,7 @@ use symphony_feed::{Scope, TableReader};
 use symphony_model::{
     change::reading::LIST_READER,
     feed::ListState,
-    lists::{FeedMemory, FormerList, FormerRow, LastList, PriceList},
+    lists::{FeedMemory, FormerList, FormerRow, LastList, ReceivedList},
     records::Token,
 };
 use symphony_store::{DatabaseError, Store};
@@ -28,7 +28,7 @@ pub(super) async fn read(
     database: &Store,
     reader: &'static dyn TableReader,
     token: &Token,
-    list: &PriceList,
+    list: &ReceivedList,
     last: Option<&mut LastList>,
 ) -> Result<Option<FormerList>, DatabaseError> {
     let Some(last) = last.filter(|last| last.reader != Some(LIST_READER)) else { return Ok(None) };
@@ -63,7 +63,7 @@ pub(super) async fn read(
 async fn sha256(
     database: &Store,
     token: &Token,
-    list: &PriceList,
+    list: &ReceivedList,
     last: &LastList,
 ) -> Result<Option<String>, DatabaseError> {
     if last.sha256.is_some() || list.state == ListState::Storing {

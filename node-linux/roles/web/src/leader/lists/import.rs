@@ -13,7 +13,9 @@ use symphony_adapters::task;
 use symphony_feed::{CheckedList, StoredItems, TableReader};
 use symphony_model::{
     feed::{ListState, link},
-    lists::{EarlierLists, FeedMemory, FormerList, LastList, ListFields, ListJudgement, ListReport, PriceList, judge},
+    lists::{
+        EarlierLists, FeedMemory, FormerList, LastList, ListFields, ListJudgement, ListReport, ReceivedList, judge,
+    },
     records::Token,
 };
 use symphony_store::{DatabaseError, ListStep, NextList, Store};
@@ -103,7 +105,7 @@ struct Import<'a> {
     /// The list that the feed has stored before this one.
     last: Option<LastList>,
     /// See [`EarlierLists::preceding`].
-    preceding: Option<Box<PriceList>>,
+    preceding: Option<Box<ReceivedList>>,
 }
 
 impl Import<'_> {
@@ -113,7 +115,7 @@ impl Import<'_> {
 
     async fn read(
         &self,
-        list: &PriceList,
+        list: &ReceivedList,
         memory: FeedMemory,
     ) -> Result<(ListReport, Option<CheckedList>), DatabaseError> {
         let Self { database, token, .. } = self;
@@ -150,9 +152,9 @@ impl Import<'_> {
         loaded.map(|()| checked.unwrap_or_else(|_| refused(DAMAGED)))
     }
 
-    async fn set_aside(&self, mut list: PriceList, state: ListState) -> Result<(), DatabaseError> {
+    async fn set_aside(&self, mut list: ReceivedList, state: ListState) -> Result<(), DatabaseError> {
         list.state = state;
-        let mail = self.alerting.notices().price_list(&list, self.earlier());
+        let mail = self.alerting.notices().list_outcome(&list, self.earlier());
         self.database.set_list_aside(self.token, &mut list, mail).await?;
         log(&list);
         Ok(())
@@ -160,7 +162,7 @@ impl Import<'_> {
 
     async fn store(
         &self,
-        mut list: PriceList,
+        mut list: ReceivedList,
         checked: CheckedList,
         fields: Option<ListFields>,
         mut missing: Missing,
@@ -180,7 +182,7 @@ impl Import<'_> {
                 let step = ListStep { rows, gone, end, former, reader_since_ms, old_numbers };
                 let begun = Instant::now();
                 let defined = definitions.current().await?;
-                let mail = |list: &PriceList| alerting.notices().price_list(list, self.earlier());
+                let mail = |list: &ReceivedList| alerting.notices().list_outcome(list, self.earlier());
                 database.store_list_step(token, &mut list, step, &defined.rules, fields.as_ref(), mail).await?;
                 steps
                     .pace(begun.elapsed(), has_scraped_items.swap(false, Ordering::Relaxed), database.is_sqlite())
@@ -193,8 +195,8 @@ impl Import<'_> {
     }
 }
 
-fn log(list: &PriceList) {
-    let PriceList { settings, path, state, effect, report, .. } = list;
+fn log(list: &ReceivedList) {
+    let ReceivedList { settings, path, state, effect, report, .. } = list;
     let feed = &settings.name;
     let state = state.name();
     // A refusal may quote the answer to a link, and that may repeat its key.

@@ -23,7 +23,7 @@ pub(super) async fn set_by(
     let mut fields = ListFields::default();
     let mut rows = 0;
     for id in newer {
-        let Some(list) = database.price_list(*id).await? else { return Ok(None) };
+        let Some(list) = database.received_list(*id).await? else { return Ok(None) };
         rows += list.report.items;
         if rows > NEWER_ROWS_MAX {
             return Ok(None);

@@ -146,7 +146,7 @@ async fn feeds(operator: &Operator, cursor: Option<&str>) -> Result<Markup, Prob
 
 async fn card(operator: &Operator, feed: &DefinitionView) -> Result<Markup, Problem> {
     let database = &operator.console.web.database;
-    let found = tokio::try_join!(database.latest_price_list(&feed.name), database.failing_links());
+    let found = tokio::try_join!(database.latest_received_list(&feed.name), database.failing_links());
     let (latest, links) = found.map_err(|error| read_failed(&error))?;
     let failing = links.into_iter().find(|link| link.feed == feed.name);
     let (tone, word) = match latest.as_ref().map(|list| list.state) {

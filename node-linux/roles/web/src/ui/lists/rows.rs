@@ -9,7 +9,7 @@ use axum::{
 use maud::{Markup, html};
 use symphony_adapters::task;
 use symphony_feed::Scope;
-use symphony_model::lists::{ListReport, PriceList};
+use symphony_model::lists::{ListReport, ReceivedList};
 use symphony_model::{
     feed::{FeedSettings, ListState},
     records::StoredFile,
@@ -70,7 +70,7 @@ struct FilePage {
 /// Returns none if the file is not stored.
 async fn content(web: &WebState, sha256: &str) -> Result<Option<FilePage>, DatabaseError> {
     let Some(file) = web.database.file(sha256).await? else { return Ok(None) };
-    let lists = web.database.price_lists_of_file(sha256).await?;
+    let lists = web.database.received_lists_of_file(sha256).await?;
     let name = lists.first().map_or(&file.path, |list| &list.path).rsplit('/').next().unwrap_or_default().to_owned();
     let read = lists.iter().find(|list| list.report != ListReport::default());
     let rows = match read {
@@ -100,12 +100,12 @@ async fn content(web: &WebState, sha256: &str) -> Result<Option<FilePage>, Datab
         (rows)
     };
     let is_pending =
-        |list: &PriceList| matches!(list.state, ListState::Waiting | ListState::Accepted | ListState::Storing);
+        |list: &ReceivedList| matches!(list.state, ListState::Waiting | ListState::Accepted | ListState::Storing);
     Ok(Some(FilePage { name, content, reloads: lists.iter().any(is_pending) }))
 }
 
 /// Returns the first rows of a file that the leader has not read.
-async fn preview_rows(web: &WebState, file: &StoredFile, list: Option<&PriceList>) -> Result<Markup, DatabaseError> {
+async fn preview_rows(web: &WebState, file: &StoredFile, list: Option<&ReceivedList>) -> Result<Markup, DatabaseError> {
     let Some(permit) = PREVIEWS.try_acquire().ok().filter(|_| file.size <= GLANCE_SIZE_MAX) else {
         return Ok(
             html! { p.muted { (value::prose("Its rows cannot be shown now. Download it, and run `symphony preview FILE`.")) } },

@@ -1,6 +1,6 @@
 //! The chart of an item's price, or of another of its numbers.
 
-mod price_axis;
+mod amount_axis;
 mod time_axis;
 mod view;
 
@@ -14,10 +14,10 @@ use symphony_model::{
 
 pub use self::view::ChartView;
 use self::{
-    price_axis::PriceAxis,
+    amount_axis::AmountAxis,
     time_axis::{TICKS_MAX, Tick},
 };
-use super::price_history;
+use super::amount_history;
 use crate::ui::widgets::{time, value};
 
 /// Most prices that are drawn as dots.
@@ -94,7 +94,7 @@ pub struct OtherLines {
 struct Axes {
     start_ms: i64,
     end_ms: i64,
-    prices: PriceAxis,
+    prices: AmountAxis,
 }
 
 impl Subject<'_> {
@@ -138,8 +138,8 @@ impl Axes {
             start_ms,
             end_ms: period.end.max(start_ms.saturating_add(1)),
             prices: match subject {
-                Subject::Price => PriceAxis::around(&amounts)?,
-                Subject::Number(_) => PriceAxis::fitting(&amounts)?,
+                Subject::Price => AmountAxis::around(&amounts)?,
+                Subject::Number(_) => AmountAxis::fitting(&amounts)?,
             },
         })
     }
@@ -149,7 +149,7 @@ impl Axes {
     }
 
     fn y(&self, micros: i64) -> f64 {
-        let PriceAxis { bottom, top } = self.prices;
+        let AmountAxis { bottom, top } = self.prices;
         100.0 - position(micros as f64, bottom as f64, top as f64)
     }
 
@@ -172,7 +172,7 @@ impl Chart<'_> {
     /// Returns the section with the chart; nothing if there has never been a price.
     pub fn render(&self, now_ms: i64) -> Markup {
         let Self { subject, source, steps, others, .. } = *self;
-        let Some(latest) = price_history::latest(steps) else { return html! {} };
+        let Some(latest) = amount_history::latest(steps) else { return html! {} };
         let end_ms = self.end_ms.unwrap_or(now_ms).max(steps.last().map_or(i64::MIN, |step| step.at_ms));
         let has_other_currency =
             steps.iter().flat_map(|step| &step.price).any(|price| price.currency != latest.currency);
@@ -323,7 +323,7 @@ fn legend(site: &str, others: &[(String, Vec<AmountStep>)]) -> Markup {
 
 /// Returns a level for each step that has a price in the latest currency. The other steps leave a gap in the line.
 fn levels(steps: &[AmountStep]) -> Vec<Level<'_>> {
-    let currency = price_history::latest(steps).map(|price| &price.currency);
+    let currency = amount_history::latest(steps).map(|price| &price.currency);
     let mut levels: Vec<Level<'_>> = Vec::new();
     for (index, step) in steps.iter().enumerate() {
         let price = step.price.as_ref().filter(|price| Some(&price.currency) == currency);

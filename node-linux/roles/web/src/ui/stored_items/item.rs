@@ -24,11 +24,10 @@ use symphony_store::DatabaseError;
 use tokio::{sync::Semaphore, time::timeout};
 
 use super::{
-    changes,
+    amount_history, changes,
     chart::{Chart, ChartView, OtherLines, Subject},
     item_trace, items,
     numbers::Numbers,
-    price_history,
 };
 use crate::{
     WebState,
@@ -145,13 +144,13 @@ impl ItemPage {
     pub async fn read(web: &WebState, id: &str) -> Result<Option<Self>, DatabaseError> {
         let Some(row) = web.database.item(id).await? else { return Ok(None) };
         let is_offer = is_or_was_offer(web, &row.stored.item).await?;
-        let steps = if is_offer { price_history::history(&web.database, &row).await? } else { Vec::new() };
+        let steps = if is_offer { amount_history::history(&web.database, &row).await? } else { Vec::new() };
         Ok(Some(Self { row, is_offer, steps }))
     }
 
     /// Returns the latest amount. The item may show none at present.
     pub fn latest_amount(&self) -> Option<&Money> {
-        price_history::latest(&self.steps)
+        amount_history::latest(&self.steps)
     }
 }
 

@@ -18,9 +18,9 @@ use symphony_model::{
 use symphony_store::{DatabaseError, Store};
 
 use super::{
+    amount_history::{self, Move},
     chart::{Chart, ChartView, OtherLines, Subject},
     items,
-    price_history::{self, Move},
 };
 use crate::ui::widgets::{fields, value};
 
@@ -175,7 +175,7 @@ impl Readings {
             Reading::Plain(number) => as_amount(*number, exponent),
             Reading::Money(money) => money.clone(),
         };
-        let steps = price_history::steps(row, self.present.as_ref().map(amount), &self.moves, amount);
+        let steps = amount_history::steps(row, self.present.as_ref().map(amount), &self.moves, amount);
         Series { path: self.path.clone(), steps }
     }
 }

@@ -125,7 +125,7 @@ pub(crate) async fn edit(operator: Operator, Path(name): Path<String>, Query(don
             data.set(&field(role), if column.is_empty() { NO_COLUMN } else { column });
         }
     }
-    if let Ok(Some(list)) = operator.console.web.database.latest_price_list(&name).await {
+    if let Ok(Some(list)) = operator.console.web.database.latest_received_list(&name).await {
         data.set("sha256", list.sha256);
     }
     Box::pin(show(&operator, &data, Some(&feed), Ok(done.notice()))).await

@@ -21,12 +21,12 @@ const GAPS_MAX: i64 = 4;
 
 /// The lower and the upper end of a chart, in millionths.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct PriceAxis {
+pub(super) struct AmountAxis {
     pub(super) bottom: i64,
     pub(super) top: i64,
 }
 
-impl PriceAxis {
+impl AmountAxis {
     /// Returns an axis with these amounts in its middle; none if there are none.
     pub(super) fn around(amounts: &[i64]) -> Option<Self> {
         let lowest = *amounts.iter().min()?;
@@ -69,15 +69,15 @@ impl PriceAxis {
 mod tests {
     use super::*;
 
-    fn axis(prices: &[&str]) -> PriceAxis {
+    fn axis(prices: &[&str]) -> AmountAxis {
         let micros = |amount: &&str| Money { amount: (*amount).into(), currency: "EUR".into() }.micros().unwrap();
-        PriceAxis::around(&prices.iter().map(micros).collect::<Vec<_>>()).unwrap()
+        AmountAxis::around(&prices.iter().map(micros).collect::<Vec<_>>()).unwrap()
     }
 
     #[test]
     fn a_cent_is_at_most_a_twentieth_of_the_height() {
         for prices in [["19.99", "20"], ["1299", "1299.01"], ["0.49", "0.50"], ["0", "0.01"]] {
-            let PriceAxis { bottom, top } = axis(&prices);
+            let AmountAxis { bottom, top } = axis(&prices);
             assert!(bottom >= 0 && top - bottom >= 20 * CENT, "{prices:?}");
         }
     }
@@ -99,7 +99,7 @@ mod tests {
     #[test]
     fn any_amounts_have_few_ticks() {
         for amounts in [[i64::MIN, i64::MAX], [i64::MAX; 2], [i64::MIN; 2], [0, 0], [1, 2]] {
-            assert!((2..=7).contains(&PriceAxis::around(&amounts).unwrap().round("EUR").len()), "{amounts:?}");
+            assert!((2..=7).contains(&AmountAxis::around(&amounts).unwrap().round("EUR").len()), "{amounts:?}");
         }
     }
 }

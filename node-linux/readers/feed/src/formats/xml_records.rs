@@ -32,7 +32,7 @@ use crate::{
 };
 
 /// An open XML file.
-pub(crate) struct XmlProducts {
+pub(crate) struct XmlRecords {
     text: Text,
     /// None for BMEcat.
     columns: Option<(Outline, ColumnMap)>,
@@ -58,7 +58,7 @@ struct Value {
     rank: u8,
 }
 
-impl XmlProducts {
+impl XmlRecords {
     /// Reads the whole file for its columns. The setting `sheet` names the element of a product.
     pub(crate) fn open(mut text: Text, settings: &FeedSettings) -> Result<Self, Refusal> {
         if bmecat::is_catalogue(text.reader()?)? {
