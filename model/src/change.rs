@@ -14,7 +14,7 @@ mod state;
 pub mod step;
 pub mod table;
 
-use std::collections::BTreeMap;
+use std::{borrow::Cow, collections::BTreeMap};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -174,12 +174,17 @@ pub struct NumberChange {
 impl ChangedValues {
     /// Compares two states of an item. `old` is none for a new item.
     pub fn between(old: Option<&Item>, new: &Item) -> Self {
+        let old_values = old.into_iter().flat_map(Item::values).map(|(name, value)| (name, Cow::Borrowed(value)));
+        Self { fields: changed_fields(old_values, new), ..Self::without_fields(old, new) }
+    }
+
+    /// Works like [`ChangedValues::between`], but leaves `fields` empty.
+    fn without_fields(old: Option<&Item>, new: &Item) -> Self {
         Self {
             title: new.title.clone(),
             url: new.url.clone(),
             old_title: old.filter(|old| old.title != new.title).map(|old| old.title.clone()),
             old_url: old.filter(|old| old.url != new.url).map(|old| old.url.clone()),
-            fields: changed_fields(old, new),
             old_at_ms: old.map(|old| old.scraped_at_ms),
             doubts: new.doubts(),
             ..Self::price_and_stock(old, new)
@@ -211,23 +216,30 @@ impl ChangedValues {
 }
 
 /// Returns the fields that differ between two states of an item, including those that only one state has.
-fn changed_fields(old: Option<&Item>, new: &Item) -> BTreeMap<String, FieldChange> {
-    // Both states have their fields in the order of the names.
+///
+/// `old_values` are the [values](Item::values) of the earlier state. Those that are owned move into the result.
+fn changed_fields<'a>(
+    old_values: impl Iterator<Item = (impl AsRef<str> + Into<String>, Cow<'a, Value>)>,
+    new: &Item,
+) -> BTreeMap<String, FieldChange> {
     let mut changed = Vec::new();
-    let mut note = |name: &str, old: Option<&Value>, new: Option<&Value>| {
-        changed.push((name.to_owned(), FieldChange { old: old.cloned(), new: new.cloned() }));
+    let mut note = |name: String, old: Option<Cow<'_, Value>>, new: Option<&Value>| {
+        changed.push((name, FieldChange { old: old.map(Cow::into_owned), new: new.cloned() }));
     };
-    let mut old_values = old.into_iter().flat_map(Item::values).peekable();
+
+    // Both states have their fields in the order of the names.
+    let mut old_values = old_values.peekable();
     for (name, value) in new.values() {
-        while let Some((lost, old_value)) = old_values.next_if(|(old_name, _)| *old_name < name) {
-            note(lost, Some(old_value), None);
+        while let Some((lost, old_value)) = old_values.next_if(|(old_name, _)| old_name.as_ref() < name) {
+            note(lost.into(), Some(old_value), None);
         }
-        let old_value = old_values.next_if(|(old_name, _)| *old_name == name).map(|(_, value)| value);
-        if !old_value.is_some_and(|old_value| is_same(old_value, value)) {
-            note(name, old_value, Some(value));
+        match old_values.next_if(|(old_name, _)| old_name.as_ref() == name) {
+            Some((_, old_value)) if is_same(&old_value, value) => {}
+            Some((name, old_value)) => note(name.into(), Some(old_value), Some(value)),
+            None => note(name.to_owned(), None, Some(value)),
         }
     }
-    old_values.for_each(|(lost, old_value)| note(lost, Some(old_value), None));
+    old_values.for_each(|(lost, old_value)| note(lost.into(), Some(old_value), None));
     BTreeMap::from_iter(changed)
 }
 

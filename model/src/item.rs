@@ -118,12 +118,12 @@ impl Item {
     /// Returns names and values of the fields, without [`Item::SOURCES`] and [`Item::DOUBTS`].
     pub fn values(&self) -> impl Iterator<Item = (&str, &Value)> {
         let fields = self.fields.iter().map(|(name, value)| (name.as_str(), value));
-        // A site may have a text of that name among its configured fields.
-        fields.filter(|(name, value)| match *name {
-            Self::SOURCES => !value.is_object(),
-            Self::DOUBTS => !value.is_object() || Money::of(value).is_some(),
-            _ => true,
-        })
+        fields.filter(|(name, value)| !Self::is_reserved(name, value))
+    }
+
+    /// Works like [`Item::values`], and moves the values out of the item.
+    pub(crate) fn into_values(self) -> impl Iterator<Item = (String, Value)> {
+        self.fields.into_iter().filter(|(name, value)| !Self::is_reserved(name, value))
     }
 
     /// Returns the doubts about the values, by the names of their fields.
@@ -157,6 +157,16 @@ impl Item {
     /// Never for an item, because its keys are strings and its numbers are finite.
     pub fn to_message(&self) -> serde_json::Result<Vec<u8>> {
         serde_json::to_vec(self)
+    }
+
+    /// Returns whether a field is [`Item::SOURCES`] or [`Item::DOUBTS`].
+    fn is_reserved(name: &str, value: &Value) -> bool {
+        // A site may have a text of that name among its configured fields.
+        match name {
+            Self::SOURCES => value.is_object(),
+            Self::DOUBTS => value.is_object() && Money::of(value).is_none(),
+            _ => false,
+        }
     }
 }
 

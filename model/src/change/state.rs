@@ -3,7 +3,9 @@
 //! Messages arrive out of order, and some arrive twice. So a message counts only if it is later than the stored content, and
 //! later than the last message that has confirmed that content. [`order`] defines "later", also for wrong clocks.
 
-use super::{Change, ChangeKind, ChangedValues, MoneyNotes, order};
+use std::{borrow::Cow, mem};
+
+use super::{Change, ChangeKind, ChangedValues, MoneyNotes, changed_fields, order};
 use crate::{
     clock::{follows_step_back, is_far_ahead},
     definition::Names,
@@ -108,7 +110,10 @@ impl ItemState {
             self.confirm(at_ms, now_ms);
         } else {
             self.notes.money.note(&values, at_ms);
-            self.replace(item, kind, now_ms);
+            let old = self.replace(item, kind, now_ms);
+            // The old values move into the change. A copy of the heaviest ones would take 33 MiB.
+            let old_values = old.into_values().map(|(name, value)| (name, Cow::Owned(value)));
+            values.fields = changed_fields(old_values, &self.item);
         }
 
         // A new spelling of a number, for example, is stored, but is no change.
@@ -207,17 +212,17 @@ impl ItemState {
         self.mark_notes_dirty();
     }
 
-    /// Takes the content of a message.
-    fn replace(&mut self, item: Item, kind: MessageKind, now_ms: i64) {
+    /// Takes the content of a message, and returns the content before.
+    fn replace(&mut self, item: Item, kind: MessageKind, now_ms: i64) -> Item {
         // An accepted message is earlier than the confirmation only if the clock was set back after that confirmation.
         // If the confirmation stayed, it would refuse messages again when the clock comes near its time.
         self.notes.confirmed_at_ms.take_if(|confirmed_ms| *confirmed_ms > item.scraped_at_ms);
         if kind == MessageKind::New {
             self.revision += 1;
         }
-        self.item = item;
         self.stored_at_ms = now_ms;
         self.dirty = Dirty::All;
+        mem::replace(&mut self.item, item)
     }
 
     /// Notes that the item is gone, and returns that change. The caller has set [`Notes::retired_at_ms`].
@@ -271,9 +276,9 @@ impl ItemState {
         }
     }
 
-    /// Returns the differences between the content and a later state.
+    /// Returns the differences between the content and a later state, apart from the changed fields.
     fn compared_with(&self, item: &Item) -> ChangedValues {
-        let mut values = ChangedValues::between(Some(&self.item), item);
+        let mut values = ChangedValues::without_fields(Some(&self.item), item);
         self.notes.money.add_last_known(&mut values, &self.item, item);
         values
     }
