@@ -112,6 +112,32 @@ pub enum First {
     Latest,
 }
 
+/// Changes as they travel to the database. Their ids follow the one that [`lock`] has returned.
+pub(crate) struct NewChanges {
+    rows: String,
+    first_id: i64,
+    last_id: i64,
+}
+
+impl NewChanges {
+    /// Returns none if there is no change.
+    pub(crate) fn new(changes: &[Change]) -> Result<Option<Self>, DatabaseError> {
+        let (Some(first), Some(last)) = (changes.first(), changes.last()) else { return Ok(None) };
+        Ok(Some(Self { rows: packed::rows(changes)?, first_id: first.id, last_id: last.id }))
+    }
+
+    /// Stores the changes.
+    pub(crate) async fn insert(self, write: &mut Write) -> Result<(), DatabaseError> {
+        let Self { rows, first_id, last_id } = self;
+        packed::insert(write, rows).await?;
+        write.added = Some(AddedChanges {
+            first_id: write.added.map_or(first_id, |earlier| earlier.first_id),
+            last: ChangeMark { id: last_id, stored_at_ms: write.now_ms },
+        });
+        write.session.run(ADVANCE, &[&last_id]).await.map(drop)
+    }
+}
+
 /// Keeps other transactions from changing items and sites until this one ends. Returns the id after which the next
 /// change follows.
 pub async fn lock(write: &mut Write) -> Result<i64, DatabaseError> {
@@ -147,17 +173,6 @@ pub async fn before(session: &mut Session, change: &Change) -> Result<Vec<Change
     let last_id = change.id - 1;
     let page = between(session, &query, 0, last_id, First::Latest, EARLIER_MAX, Weight::PAGE_MAX).await?;
     Ok(page.rows)
-}
-
-/// Stores changes whose ids follow the one that [`lock`] has returned.
-pub(crate) async fn insert(write: &mut Write, changes: &[Change]) -> Result<(), DatabaseError> {
-    let (Some(first), Some(last)) = (changes.first(), changes.last()) else { return Ok(()) };
-    packed::insert(write, changes).await?;
-    write.added = Some(AddedChanges {
-        first_id: write.added.map_or(first.id, |earlier| earlier.first_id),
-        last: ChangeMark { id: last.id, stored_at_ms: write.now_ms },
-    });
-    write.session.run(ADVANCE, &[&last.id]).await.map(drop)
 }
 
 /// Returns the changes with these ids, the oldest first, as many as fit into the weight `max`.

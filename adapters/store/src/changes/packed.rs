@@ -81,8 +81,12 @@ struct Rest<'a> {
     retired: bool,
 }
 
-pub(super) async fn insert(write: &mut Write, changes: &[Change]) -> Result<(), DatabaseError> {
-    let rows = value::rows(&changes.iter().map(pack).collect::<Result<Vec<_>, _>>()?)?;
+/// Returns the argument of [`insert`].
+pub(super) fn rows(changes: &[Change]) -> Result<String, DatabaseError> {
+    value::rows(&changes.iter().map(pack).collect::<Result<Vec<_>, _>>()?)
+}
+
+pub(super) async fn insert(write: &mut Write, rows: String) -> Result<(), DatabaseError> {
     write.session.write_large_rows(INSERT, rows, &[&write.now_ms]).await
 }
 

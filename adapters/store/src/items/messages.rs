@@ -258,6 +258,10 @@ async fn apply_in_steps(
         let len = count_fitting(&remaining);
         let is_heavy = remaining.front().is_some_and(|first| first.message.weight.exceeds(Weight::STEP_MAX));
         let mut taken = group_by_item(remaining.drain(..len));
+        if is_heavy {
+            // Another thread has parsed the message to check it, and its arena still has those pages.
+            free_pages::release();
+        }
 
         let mut steps = Steps::new(taken.keys().cloned());
         while let Some(Step { ids, update }) = steps.next(write, rules).await? {

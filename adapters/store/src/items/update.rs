@@ -15,7 +15,7 @@ use tokio::sync::oneshot;
 
 use crate::{
     alerts::{raised, watches},
-    changes::history,
+    changes::history::{self, NewChanges},
     items::{
         row::{self, Stored},
         row_locks,
@@ -177,10 +177,13 @@ pub async fn save(write: &mut Write, update: Update<'_>) -> Result<(), DatabaseE
     });
 
     let writing = async {
-        history::insert(write, &changes).await?;
+        let new_changes = NewChanges::new(&changes)?;
         // Only alerts need the changes from here on, and those of a large item take much memory.
         if alerts.is_empty() {
             changes.clear();
+        }
+        if let Some(new_changes) = new_changes {
+            new_changes.insert(write).await?;
         }
 
         let batches = receiver.await.map_err(|_| DatabaseError::Unavailable("the items cannot be prepared".into()))?;

@@ -6,7 +6,8 @@
 
 use futures_util::future::BoxFuture;
 use serde_json::value::RawValue;
-use symphony_adapters::sql::DatabaseError;
+use symphony_adapters::{free_pages, sql::DatabaseError};
+use symphony_model::item::weight::Weight;
 
 use crate::query::row;
 use crate::query::session::{Parameters, Session};
@@ -26,6 +27,11 @@ impl Session {
         others: Parameters<'a>,
     ) -> BoxFuture<'a, Result<(), DatabaseError>> {
         Box::pin(async move {
+            if rows.len() > Weight::STEP_MAX.bytes {
+                // The parsed values of these rows are freed. The driver's copies would come on top of their pages.
+                free_pages::release();
+            }
+
             let may_be_large = self.dialect.copies_row_per_column && rows.len() > ROW_SIZE_MAX;
             let each: Vec<&RawValue> = if may_be_large { row::parse(&rows)? } else { Vec::new() };
             if each.iter().all(|row| row.get().len() <= ROW_SIZE_MAX) {
