@@ -4,7 +4,8 @@
 //! while the list is checked, and only rows that differ are stored. A fingerprint of the raw cells would be cheaper,
 //! but it would also skip an unchanged row that a later release reads differently.
 //!
-//! Each list is guessed anew, because a supplier may change a notation or a column at any time.
+//! A key that the feed remembers or sets is not searched for. The headings, the sample and the notations are examined in
+//! each list, because a supplier may change them at any time. The comparison with the last list needs them.
 
 mod row_pass;
 mod sheet;

@@ -323,8 +323,8 @@ fn is_price_off(settings: &FeedSettings) -> bool {
 /// Returns whether the headings are sought by the shape of the table. Known words find those of a list of changes of stock.
 fn has_no_prices(rows: &[Row], settings: &FeedSettings) -> bool {
     let names_stock = |row: &Row| !Candidates::from_headings(row).for_role(ColumnRole::Availability).is_empty();
-    let has_stock = settings.columns.contains_key(&ColumnRole::Availability) || rows.iter().any(names_stock);
-    is_price_off(settings) && !(settings.changes_only && has_stock)
+    let has_stock = || settings.columns.contains_key(&ColumnRole::Availability) || rows.iter().any(names_stock);
+    is_price_off(settings) && !(settings.changes_only && has_stock())
 }
 
 /// Returns the row of headings of a plain table, if it has one: the first that is as wide as the table. Known

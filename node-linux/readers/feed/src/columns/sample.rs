@@ -96,10 +96,12 @@ impl Sample {
         let Headings { candidates, group, key, variants, .. } = headings;
         let labels: Vec<_> = candidates.labels().chain(*group).chain(key.iter().copied()).collect();
         let keys = labels.iter().take(COMPARED_COLUMNS_MAX / 2).chain(variants).take(COMPARED_COLUMNS_MAX);
+        // The hashes only serve to guess the key, and the setting `key` wins over a guess.
+        let hashed = keys.copied().chain(headings.attributes()).filter(|_| key.is_empty());
         let prices = candidates.for_role(ColumnRole::Price);
         let compared = prices.iter().chain(candidates.money.iter().map(|price| &price.column));
         let mut sample = Self {
-            hashes: keys.copied().chain(headings.attributes()).map(|column| (column, Vec::new())).collect(),
+            hashes: hashed.map(|column| (column, Vec::new())).collect(),
             amounts: compared.take(COMPARED_COLUMNS_MAX).map(|column| (*column, Vec::new())).collect(),
             shapes: Shapes::new(matches!(view, View::Separated(b','))),
             ..Self::default()
