@@ -74,6 +74,11 @@ impl Store {
         }
         write.finish(REGROUP, &[]).await.map(|_| rows.len())
     }
+
+    /// Returns whether [`Store::catch_up_items`] has work left.
+    pub(crate) async fn has_items_behind(&self) -> Result<bool, DatabaseError> {
+        Ok(!self.read(BEHIND, &[]).await?.is_empty())
+    }
 }
 
 /// Items that a transaction changes a few at a time, because their stored states may be large.

@@ -48,9 +48,6 @@ const ALL: &str = "
 const RANGE: &str = "
     FROM items WHERE (stored_at_ms, id) > ($1, $2) AND (stored_at_ms, id) <= ($3, $4) ORDER BY stored_at_ms, id LIMIT $5";
 
-const HAS_OLD_ROWS: &str =
-    "SELECT 1 FROM items WHERE derived_at_ms IS NULL OR derived_at_ms <> stored_at_ms ORDER BY id LIMIT 1";
-
 const NEXT_NUMBER: &str = "SELECT COALESCE(MAX(number), 0) + 1 FROM search_segments";
 
 const INSERT: &str = "INSERT INTO search_segments (number, len, term, last_at_ms, last_id) VALUES ($1, $2, $3, $4, $5)";
@@ -126,7 +123,7 @@ impl SearchIndexer {
     /// After each transaction, it pauses for as long as that took, to let other writes in.
     pub async fn run(&mut self, store: &Store, token: &Token, rest: Duration) -> Result<(), DatabaseError> {
         // Completing the rows of an earlier release changes their texts, which would drop the segments again.
-        if !store.read(HAS_OLD_ROWS, &[]).await?.is_empty() {
+        if store.has_items_behind().await? {
             return Ok(());
         }
 
