@@ -27,7 +27,7 @@ use symphony_model::{
 use crate::{
     extension::{Extension, ItemCodes},
     query::{
-        large_rows,
+        large_rows::Statements,
         session::FirstRows,
         value::{self, Values, batch_row},
     },
@@ -189,7 +189,7 @@ pub(crate) async fn read(write: &mut Write, ids: &str, max: Weight) -> Result<St
 pub(crate) struct Batches {
     /// Items without a row.
     new: Option<String>,
-    /// Items with other content and other [keys](hash_of_keys), and large ones.
+    /// Items with other content and other [keys](hash_of_keys).
     whole: Option<String>,
     /// Items with other content and the same keys.
     values: Option<String>,
@@ -208,11 +208,9 @@ impl Batches {
             let row = new_state(state, export_times, extension);
             let keys =
                 hash_of_keys(row.site, [Some(&row.sort_title), row.gtin.as_ref(), row.mpn.as_ref()], row.gone_at_ms);
-            // For an UPDATE from other rows, SQLite makes several more copies than for an INSERT.
-            let is_large = row.search_text.len() > large_rows::ROW_SIZE_MAX;
             match (state.dirty, state.stored_keys) {
                 (_, None) => new.push(row),
-                (Dirty::All, Some(stored)) if stored == keys && !is_large => values.push(row),
+                (Dirty::All, Some(stored)) if stored == keys => values.push(row),
                 (Dirty::All, Some(_)) => whole.push(row),
                 (Dirty::Notes | Dirty::Nothing, Some(_)) => noted.push(row),
             }
@@ -227,9 +225,12 @@ impl Batches {
         if new.is_some() || whole.is_some() || values.is_some() {
             segments::drop_from(write, write.now_ms).await?;
         }
-        for (statement, rows) in [(WRITE_NEW, new), (WRITE_ALL, whole), (WRITE_VALUES, values)] {
+
+        // For an UPDATE from other rows, SQLite makes several more copies of a large row than for an INSERT.
+        let write_values = Statements { together: WRITE_VALUES, one_by_one: WRITE_ALL };
+        for (statements, rows) in [(WRITE_NEW.into(), new), (WRITE_ALL.into(), whole), (write_values, values)] {
             if let Some(rows) = rows {
-                write.session.write_large_rows(statement, rows, &[&write.now_ms, &write.term]).await?;
+                write.session.write_large_rows(statements, rows, &[&write.now_ms, &write.term]).await?;
             }
         }
         if let Some(rows) = noted {

@@ -14,18 +14,34 @@ use crate::query::session::{Parameters, Session};
 use crate::query::value::Values;
 
 /// Longest row, in bytes, that SQLite takes as JSON.
-pub(crate) const ROW_SIZE_MAX: usize = 64 * 1024;
+const ROW_SIZE_MAX: usize = 64 * 1024;
 
 const FROM_ROWS: &str = "FROM jsonb_array_elements($1::jsonb)";
+
+/// Two statements with the same effect.
+#[derive(Clone, Copy)]
+pub(crate) struct Statements {
+    /// For rows that travel together.
+    pub(crate) together: &'static str,
+    /// For rows that SQLite gets one by one.
+    pub(crate) one_by_one: &'static str,
+}
+
+impl From<&'static str> for Statements {
+    fn from(statement: &'static str) -> Self {
+        Self { together: statement, one_by_one: statement }
+    }
+}
 
 impl Session {
     /// Runs a statement that has the [`value::rows`](crate::query::value::rows) in `$1`, and the `others` after it.
     pub(crate) fn write_large_rows<'a>(
         &'a mut self,
-        statement: &'static str,
+        statements: impl Into<Statements>,
         rows: String,
         others: Parameters<'a>,
     ) -> BoxFuture<'a, Result<(), DatabaseError>> {
+        let Statements { together, one_by_one } = statements.into();
         Box::pin(async move {
             if rows.len() > Weight::STEP_MAX.bytes {
                 // The parsed values of these rows are freed. The driver's copies would come on top of their pages.
@@ -35,12 +51,12 @@ impl Session {
             let may_be_large = self.dialect.copies_row_per_column && rows.len() > ROW_SIZE_MAX;
             let each: Vec<&RawValue> = if may_be_large { row::parse(&rows)? } else { Vec::new() };
             if each.iter().all(|row| row.get().len() <= ROW_SIZE_MAX) {
-                return self.run_with(statement, values(rows, others)?).await.map(drop);
+                return self.run_with(together, values(rows, others)?).await.map(drop);
             }
 
             let each: Vec<_> = each.into_iter().map(|row| values_of_row(row, others)).collect::<Result<_, _>>()?;
             drop(rows);
-            let statement = for_one_row(statement, 2 + others.len());
+            let statement = for_one_row(one_by_one, 2 + others.len());
             for values in each {
                 self.run_composed(statement.clone(), values).await?;
             }
