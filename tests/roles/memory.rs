@@ -17,6 +17,13 @@ use crate::PROGRAM;
 /// With its record, a text of this size is just below the limit of an item.
 const TEXT_SIZE: usize = 4_190_000;
 
+/// A list of this length has nearly the most values of an item.
+const LIST_LEN: usize = 499_000;
+
+/// The heaviest item takes 33 MiB once it is parsed. A change needs the item, and its old and new values. The rest is for
+/// their JSON.
+const THREE_TREES_MIB: u64 = 3 * 33 + 21;
+
 struct Serve {
     process: Symphony,
     url: String,
@@ -50,6 +57,16 @@ impl Serve {
     }
 }
 
+/// Returns the memory that an item takes at most while it is new, changed, and sent again.
+async fn mib_for_versions(fields: impl Fn(u32) -> Value) -> u64 {
+    let serve = Serve::start().await;
+    let before = serve.peak_mib();
+    for version in [1, 2, 2] {
+        assert_eq!(serve.post(1, &fields(version)).await, Some(StatusCode::OK));
+    }
+    serve.peak_mib() - before
+}
+
 #[tokio::test]
 async fn a_body_is_in_memory_once() {
     let serve = Serve::start().await;
@@ -64,15 +81,33 @@ async fn a_body_is_in_memory_once() {
 
 #[tokio::test]
 async fn an_item_with_the_longest_text_takes_at_most_64_mib() {
-    let serve = Serve::start().await;
-    let before = serve.peak_mib();
-
-    for word in ["old ", "new "] {
-        let status = serve.post(1, &json!({"text": word.repeat(TEXT_SIZE / word.len())})).await;
-        assert_eq!(status, Some(StatusCode::OK));
-    }
-    let taken = serve.peak_mib() - before;
+    let taken = mib_for_versions(|version| json!({"text": format!("v{version:02} ").repeat(TEXT_SIZE / 4)})).await;
     assert!(taken <= 64, "{taken} MiB");
+}
+
+#[tokio::test]
+async fn an_item_with_the_most_numbers_takes_at_most_64_mib() {
+    let taken = mib_for_versions(|version| json!({"rows": vec![1_000_000 + version; LIST_LEN]})).await;
+    assert!(taken <= 64, "{taken} MiB");
+}
+
+#[tokio::test]
+async fn an_item_with_the_most_fields_takes_at_most_64_mib() {
+    let fields = |version| (0..50_000).map(|number| (format!("f{number:05}"), format!("{version:070}"))).collect();
+    let taken = mib_for_versions(fields).await;
+    assert!(taken <= 64, "{taken} MiB");
+}
+
+#[tokio::test]
+async fn an_item_with_the_most_texts_is_parsed_at_most_three_times_at_once() {
+    let taken = mib_for_versions(|version| json!({"rows": vec![format!("{version:05}"); LIST_LEN]})).await;
+    assert!(taken <= THREE_TREES_MIB, "{taken} MiB");
+}
+
+#[tokio::test]
+async fn an_item_with_the_most_objects_is_parsed_at_most_three_times_at_once() {
+    let taken = mib_for_versions(|version| json!({"rows": vec![json!({"t": version}); 49_000]})).await;
+    assert!(taken <= THREE_TREES_MIB, "{taken} MiB");
 }
 
 #[tokio::test]
