@@ -81,6 +81,11 @@ impl Connection {
         self.0.ping().await
     }
 
+    /// Frees what the buffers have grown by. The driver would keep room for the largest statement and the largest row.
+    pub(super) fn shrink_buffers(&mut self) {
+        self.0.shrink_buffers();
+    }
+
     /// Closes the connection. The database rolls an open transaction back.
     pub async fn close(self) {
         if let Err(error) = self.0.close().await {

@@ -191,7 +191,9 @@ impl Pool {
         Pooled { open: Some(open), pool: Arc::clone(self), is_reusable: true, has_begun: false, turn: None }
     }
 
-    fn take_back(&self, open: Open, is_reusable: bool) {
+    fn take_back(&self, mut open: Open, is_reusable: bool) {
+        open.connection.shrink_buffers();
+
         let mut state = self.lock();
         state.busy -= 1;
         // SQLite's connections never expire, because opening one can wake a sleeping disk: under root, SQLite then sets the
