@@ -1,7 +1,7 @@
 //! Large requests fit into the memory that the deployments give a role. `serve` stands for a web node: it takes more,
 //! because SQLite works in its process.
 
-use std::fs;
+use std::{fs, time::Duration};
 
 use reqwest::StatusCode;
 use serde_json::{Value, json};
@@ -31,7 +31,8 @@ struct Serve {
 }
 
 impl Serve {
-    /// Returns when it has stored a small item, so that the code for storing is resident.
+    /// Returns when it has stored a small item, and its memory has settled. By then, the code for storing and that of its
+    /// first tasks is resident.
     async fn start() -> Self {
         let folder = tempfile::tempdir().unwrap();
         let address = format!("127.0.0.1:{}", free_port());
@@ -40,6 +41,13 @@ impl Serve {
         let process = Symphony::start(PROGRAM, folder.path(), "serve", arguments, &token);
         let serve = Self { process, url: format!("http://{address}/v1/items"), _folder: folder };
         until("the first item", async || serve.post(1, &json!({})).await.filter(StatusCode::is_success)).await;
+
+        let has_settled = async || {
+            let before = serve.peak_mib();
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            (serve.peak_mib() == before).then_some(())
+        };
+        until("a steady peak of memory", has_settled).await;
         serve
     }
 
