@@ -1,34 +1,31 @@
 //! Decides how messages change some items, and which alerts that raises.
 //!
-//! [`Update::receive`] applies one state to its item. If that is a change, `record` gives the change its id, and asks the
-//! rules for alerts. Only the rows of tables need `list_rows`. An application takes part as an [`Observer`].
+//! [`Update::receive`] applies one state to its item. If that is a change, `record` gives the change its id, and `raised`
+//! asks the rules for alerts. Only the rows of tables need `list_rows`. An application takes part as an [`Observer`].
 
 mod list_rows;
 mod observer;
+mod raised;
 mod removal;
+#[cfg(test)]
+mod tests;
 
-use std::{
-    cell::LazyCell,
-    collections::{BTreeMap, HashMap, btree_map::Entry},
-};
+use std::collections::{BTreeMap, HashMap, btree_map::Entry};
 
 pub use self::{
     list_rows::ListOptions,
     observer::{FurtherEvents, NoObserver, Observer},
+    raised::Raised,
     removal::Removal,
 };
 use crate::{
-    alert::{
-        Event, Examined, Rule, Rules, Watch,
-        record::{ShortFields, short_fields},
-    },
+    alert::{Rule, Rules, Watch},
     change::{
         Change, ChangeKind, ItemState, MessageKind, order,
-        reading::{self, Cause, ItemReading},
+        reading::{Cause, ItemReading},
     },
     definition::Names,
     item::Item,
-    text,
 };
 
 /// Some items, and what has happened to them. The store reads the inputs, and writes the results.
@@ -77,43 +74,6 @@ pub enum Disposition {
     },
     /// It has changed nothing, for this reason.
     Refused(String),
-}
-
-/// An alert that a change has raised.
-#[derive(Debug)]
-pub struct Raised {
-    /// Id of the change.
-    pub change_id: i64,
-    /// The rule that has raised the alert, with its [recipients as they are stored](Rule::for_alert).
-    pub rule: Rule,
-    /// Decides which alerts a long mail lists. See [`Change::rank`].
-    pub rank: i64,
-    /// Why the alert is raised.
-    pub events: Vec<Event>,
-    /// The site, if the item is new. Such an alert waits while the site [has its first run](crate::run::SiteRuns).
-    pub new_on: Option<String>,
-    /// The item after the change, as a mail shows it.
-    pub record: ShortFields,
-    /// The managed site for which the alert waits, until the application releases it.
-    pub waits_for: Option<String>,
-    /// A change that the application reports in place of the item's change.
-    pub shown_change: Option<Box<Change>>,
-}
-
-impl Raised {
-    /// Returns the alert of a rule about a change.
-    pub fn new(rule: &Rule, change: &Change, events: Vec<Event>) -> Self {
-        Self {
-            change_id: change.id,
-            rule: rule.for_alert(),
-            rank: change.rank(),
-            new_on: (change.kind == ChangeKind::New).then(|| change.site.clone()),
-            record: ShortFields::new(),
-            waits_for: None,
-            shown_change: None,
-            events,
-        }
-    }
 }
 
 impl<'a> Update<'a> {
@@ -315,194 +275,9 @@ impl<'a> Update<'a> {
             let is_retirement = change.kind == ChangeKind::Gone && change.values.retired;
             if !change.values.correction && !is_retirement {
                 let watches = self.watches.get(&change.item_id).map(Vec::as_slice).unwrap_or_default();
-                self.alerts.extend(alerts(&change, item, self.rules, watches, &*self.observer));
+                self.alerts.extend(raised::alerts(&change, item, self.rules, watches, &*self.observer));
             }
         }
         self.changes.push(change);
-    }
-}
-
-/// Returns an alert for each of the `rules` and `watches` that reports a change. `item` is the state after the change.
-fn alerts(change: &Change, item: &Item, rules: &Rules, watches: &[Rule], observer: &dyn Observer) -> Vec<Raised> {
-    // A field that only a new version of Symphony recognises is no event.
-    let without_recognised = change.values.reading_changed.then(|| reading::without_recognised(change));
-    let reported = without_recognised.as_ref().unwrap_or(change);
-
-    // Most items have no rule that could choose them. So the change is examined, and the item's text is prepared for
-    // searching, only when a rule needs that.
-    let examined = LazyCell::new(|| Examined::new(reported, observer));
-    let text = LazyCell::new(|| text::searchable(item));
-
-    let mut alerts = Vec::new();
-    let candidates = rules.candidates(item, || &text).chain(watches);
-    for rule in candidates.flat_map(Rule::by_audience) {
-        let events: Vec<_> = rule.events(&examined).collect();
-        if events.is_empty() || !rule.chooses(item, &text) {
-            continue;
-        }
-
-        let mut alert = Raised::new(&rule, change, events);
-        if rule.is_for_people() {
-            alert.record = short_fields(item);
-        }
-        alerts.push(alert);
-    }
-    alerts
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-    use crate::change::Dirty;
-
-    const NOW_MS: i64 = 1_000_000;
-
-    fn lamp(price: Option<&str>, scraped_at_ms: i64) -> Item {
-        let fields = price.map(|amount| ("price".into(), json!({"amount": amount, "currency": "EUR"})));
-        let id = "a".into();
-        let site = "shop".into();
-        let url = "http://shop/a".into();
-        let title = "Lamp".into();
-        Item { id, site, url, title, fields: fields.into_iter().collect(), scraped_at_ms }
-    }
-
-    /// Returns an update of a lamp that cost 10 EUR at the time 100.
-    fn stored<'a>(rules: &'a Rules, watches: &[Watch]) -> Update<'a> {
-        let (state, _) = ItemState::new(lamp(Some("10"), 100), NOW_MS);
-        Update::new(vec![ItemState { dirty: Dirty::Nothing, ..state }], watches, rules, 7, NOW_MS)
-    }
-
-    fn arrival(item: Item) -> Arrival {
-        Arrival { item, kind: MessageKind::New, reading: ItemReading::default() }
-    }
-
-    fn apply(update: &mut Update<'_>, states: &[(Option<&str>, i64)]) {
-        let messages = states.iter().map(|(price, at_ms)| arrival(lamp(*price, *at_ms)));
-        update.apply_messages(messages.collect(), &Names::default());
-    }
-
-    #[test]
-    fn only_a_later_and_different_state_is_a_change() {
-        let rules = Rules::default();
-        let mut update = stored(&rules, &[]);
-        apply(&mut update, &[(Some("8"), 400), (Some("9"), 300), (Some("10.00"), 200), (Some("11"), 50)]);
-        let changes: Vec<_> = update.changes.iter().map(|change| (change.id, change.at_ms)).collect();
-        assert_eq!(changes, [(8, 300), (9, 400)]);
-    }
-
-    #[test]
-    fn another_amount_does_not_take_the_place_of_a_missing_price() {
-        let euros = |amount: &str| json!({"amount": amount, "currency": "EUR"});
-        let rules = Rules::default();
-        for missing in [None, Some(json!("on request")), Some(json!(null))] {
-            let mut update = stored(&rules, &[]);
-            let states = [(Some(euros("10")), "5"), (missing, "5"), (None, "4"), (Some(euros("9")), "4")];
-            for (at_ms, (price, shipping)) in (200..).zip(states) {
-                let mut item = lamp(None, at_ms);
-                item.fields.insert("shipping".into(), euros(shipping));
-                item.fields.extend(price.map(|price| ("price".into(), price)));
-                update.apply(item, MessageKind::New);
-            }
-
-            let prices: Vec<_> =
-                update.changes.iter().map(|it| (it.values.price.is_some(), it.values.price_change())).collect();
-            assert_eq!(prices, [(true, None), (false, None), (false, None), (true, Some(-1000))]);
-        }
-    }
-
-    #[test]
-    fn an_item_follows_a_clock_that_was_ahead_on_scraper_and_database() {
-        let rules = Rules::default();
-        for lead_ms in [7_200_000, 100_000_000_000] {
-            let ahead_ms = NOW_MS + lead_ms;
-            let (mut state, _) = ItemState::new(lamp(Some("10"), ahead_ms), ahead_ms);
-            state.dirty = Dirty::Nothing;
-            state.notes.confirmed_at_ms = Some(ahead_ms + 1);
-            state.notes.gone_at_ms = Some(ahead_ms + 2);
-            let mut update = Update::new(vec![state], &[], &rules, 0, NOW_MS);
-
-            apply(&mut update, &[(Some("11"), ahead_ms - 1), (Some("9"), NOW_MS)]);
-            let changes: Vec<_> = update.changes.iter().map(|change| (change.kind, change.at_ms)).collect();
-            assert_eq!(changes, [(ChangeKind::Back, NOW_MS)]);
-        }
-    }
-
-    #[test]
-    fn only_a_message_that_is_older_than_the_stored_state_is_late() {
-        let rules = Rules::default();
-        let messages = [("7", 300), ("8", 50), ("10", 100), ("9", 200)];
-        let messages = messages.map(|(price, at_ms)| arrival(lamp(Some(price), at_ms)));
-        let late = Disposition::Late { item: lamp(Some("8"), 50), newer_at_ms: 100 };
-        let dispositions = stored(&rules, &[]).apply_messages(messages.into(), &Names::default());
-        assert_eq!(dispositions, [Disposition::Applied, late, Disposition::Applied, Disposition::Applied]);
-    }
-
-    #[test]
-    fn another_site_gets_an_id_only_when_its_item_is_retired() {
-        let rules = Rules::default();
-        let names = Names::default();
-        let foreign = |at_ms| vec![arrival(Item { site: "other".into(), ..lamp(Some("9"), at_ms) })];
-        let mut update = stored(&rules, &[]);
-        for at_ms in [50, 200] {
-            assert!(matches!(update.apply_messages(foreign(at_ms), &names)[..], [Disposition::Refused(_)]));
-            assert!(matches!(update.apply_to_removed_site(foreign(at_ms), &names)[..], [Disposition::Refused(_)]));
-        }
-        assert_eq!((update.changes.len(), &update.states["a"].item), (0, &lamp(Some("10"), 100)));
-
-        update.retire("shop", Some(300));
-        assert_eq!(update.apply_messages(foreign(400), &names), [Disposition::Applied]);
-        assert_eq!(update.states["a"].item.site, "other");
-    }
-
-    #[test]
-    fn a_row_of_a_list_is_never_earlier_than_its_item() {
-        let rules = Rules::default();
-        let mut row = lamp(Some("9"), 50);
-        assert!(stored(&rules, &[]).complete_row(&mut row, None));
-        assert_eq!(row.scraped_at_ms, 101);
-    }
-
-    #[test]
-    fn a_new_time_of_export_is_stored_but_alone_is_no_change() {
-        let rules = Rules::default();
-        let mut update = Update::new(Vec::new(), &[], &rules, 0, NOW_MS);
-        update.list.export_times = vec!["exported".into()];
-        for (at_ms, price, changes) in [(1, "10", 1), (2, "10", 1), (3, "9", 2)] {
-            let mut row = lamp(Some(price), at_ms);
-            row.fields.insert("exported".into(), json!(at_ms));
-            assert!(update.complete_row(&mut row, None));
-            update.apply(row.clone(), MessageKind::New);
-            assert_eq!((update.changes.len(), &update.states["a"].item), (changes, &row));
-        }
-    }
-
-    #[test]
-    fn a_doubt_is_stored_but_is_no_change() {
-        let rules = Rules::default();
-        let mut update = stored(&rules, &[]);
-        let mut doubted = lamp(Some("10"), 200);
-        doubted.fields.insert(Item::DOUBTS.into(), json!({"price": {"reason": "of a later release", "value": 10}}));
-        update.apply(doubted, MessageKind::New);
-        assert_eq!((update.changes.len(), update.states["a"].item.doubts().len()), (0, 1));
-    }
-
-    #[test]
-    fn an_item_is_gone_unless_it_was_seen_since_and_comes_back() {
-        let rules = Rules::default();
-        let mut update = stored(&rules, &[]);
-        assert_eq!([update.leave("other", 200), update.leave("shop", 50), update.leave("shop", 200)], [0, 0, 1]);
-        apply(&mut update, &[(Some("10"), 300)]);
-        let kinds: Vec<_> = update.changes.iter().map(|change| change.kind).collect();
-        assert_eq!(kinds, [ChangeKind::Gone, ChangeKind::Back]);
-    }
-
-    #[test]
-    fn a_row_without_a_column_keeps_its_value_only_in_a_list_of_changes() {
-        let rules = Rules::default();
-        let update = stored(&rules, &[]);
-        assert!(!update.complete_row(&mut lamp(None, 200), Some(&["name".into()])));
-        assert!(update.complete_row(&mut lamp(None, 200), None));
     }
 }
