@@ -1,7 +1,7 @@
 //! Large requests fit into the memory that the deployments give a role. `serve` stands for a web node: it takes more,
 //! because SQLite works in its process.
 
-use std::{fs, time::Duration};
+use std::fs;
 
 use reqwest::StatusCode;
 use serde_json::{Value, json};
@@ -31,8 +31,7 @@ struct Serve {
 }
 
 impl Serve {
-    /// Returns when it has stored a small item, and its memory has settled. By then, the code for storing and that of its
-    /// first tasks is resident.
+    /// Returns when it has stored a small item.
     async fn start() -> Self {
         let folder = tempfile::tempdir().unwrap();
         let address = format!("127.0.0.1:{}", free_port());
@@ -41,13 +40,6 @@ impl Serve {
         let process = Symphony::start(PROGRAM, folder.path(), "serve", arguments, &token);
         let serve = Self { process, url: format!("http://{address}/v1/items"), _folder: folder };
         until("the first item", async || serve.post(1, &json!({})).await.filter(StatusCode::is_success)).await;
-
-        let has_settled = async || {
-            let before = serve.peak_mib();
-            tokio::time::sleep(Duration::from_secs(1)).await;
-            (serve.peak_mib() == before).then_some(())
-        };
-        until("a steady peak of memory", has_settled).await;
         serve
     }
 
@@ -63,27 +55,32 @@ impl Serve {
     fn peak_mib(&self) -> u64 {
         status_figure(self.process.id(), "VmHWM").unwrap() / 1024
     }
+
+    /// Returns the peak without the program's code, which becomes resident whenever a task first needs it.
+    fn data_peak_mib(&self) -> u64 {
+        self.peak_mib() - status_figure(self.process.id(), "RssFile").unwrap() / 1024
+    }
 }
 
 /// Returns the memory that an item takes at most while it is new, changed, and sent again.
 async fn mib_for_versions(fields: impl Fn(u32) -> Value) -> u64 {
     let serve = Serve::start().await;
-    let before = serve.peak_mib();
+    let before = serve.data_peak_mib();
     for version in [1, 2, 2] {
         assert_eq!(serve.post(1, &fields(version)).await, Some(StatusCode::OK));
     }
-    serve.peak_mib() - before
+    serve.data_peak_mib().saturating_sub(before)
 }
 
 #[tokio::test]
 async fn a_body_is_in_memory_once() {
     let serve = Serve::start().await;
-    let before = serve.peak_mib();
+    let before = serve.data_peak_mib();
 
     // Nothing parses or stores an item that is too large.
     let status = serve.post(1, &json!({"text": "a".repeat(4 * TEXT_SIZE)})).await;
     assert_eq!(status, Some(StatusCode::UNPROCESSABLE_ENTITY));
-    let taken = serve.peak_mib() - before;
+    let taken = serve.data_peak_mib().saturating_sub(before);
     assert!(taken < 16 + 8, "{taken} MiB");
 }
 
