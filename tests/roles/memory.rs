@@ -1,7 +1,7 @@
 //! Large requests fit into the memory that the deployments give a role. `serve` stands for a web node: it takes more,
 //! because SQLite works in its process.
 
-use std::fs;
+use std::{fs, time::Duration};
 
 use reqwest::StatusCode;
 use serde_json::{Value, json};
@@ -65,7 +65,13 @@ impl Serve {
 /// Returns the memory that an item takes at most while it is new, changed, and sent again.
 async fn mib_for_versions(fields: impl Fn(u32) -> Value) -> u64 {
     let serve = Serve::start().await;
-    let before = serve.data_peak_mib();
+    let before = until("the end of the first tasks, which take 8 MiB", async || {
+        let earlier = serve.peak_mib();
+        tokio::time::sleep(Duration::from_secs(2)).await;
+        (serve.peak_mib() == earlier).then(|| serve.data_peak_mib())
+    })
+    .await;
+
     for version in [1, 2, 2] {
         assert_eq!(serve.post(1, &fields(version)).await, Some(StatusCode::OK));
     }
@@ -75,12 +81,13 @@ async fn mib_for_versions(fields: impl Fn(u32) -> Value) -> u64 {
 #[tokio::test]
 async fn a_body_is_in_memory_once() {
     let serve = Serve::start().await;
-    let before = serve.data_peak_mib();
 
     // Nothing parses or stores an item that is too large.
     let status = serve.post(1, &json!({"text": "a".repeat(4 * TEXT_SIZE)})).await;
     assert_eq!(status, Some(StatusCode::UNPROCESSABLE_ENTITY));
-    let taken = serve.data_peak_mib().saturating_sub(before);
+
+    // The body is freed by now. What the first tasks have taken meanwhile stays.
+    let taken = serve.peak_mib().saturating_sub(status_figure(serve.process.id(), "VmRSS").unwrap() / 1024);
     assert!(taken < 16 + 8, "{taken} MiB");
 }
 

@@ -101,10 +101,7 @@ impl Tracked {
 
     fn rule_with_target(&self, target: &str) -> Rule {
         let rule = self.rules.owned_by("shop").unwrap().clone();
-        Rule {
-            money: MoneyLimits { target: Limit::from_price(&target.parse().unwrap()), ..MoneyLimits::default() },
-            ..rule
-        }
+        Rule { money: MoneyLimits { target: Limit::from_price(&target.parse().unwrap()), ..rule.money }, ..rule }
     }
 
     /// Withdraws the stale notices, and returns whether one is left.
@@ -354,7 +351,7 @@ async fn a_reached_target_is_told_although_a_general_rule_has_told_a_lower_price
     let own = tracked.rule_with_target("€81");
     tracked.rules = Rules::from_iter([
         general.clone(),
-        Rule { money: MoneyLimits { target: None, ..MoneyLimits::default() }, ..own.clone() },
+        Rule { money: MoneyLimits { target: None, ..own.money.clone() }, ..own.clone() },
     ]);
     assert_eq!([tracked.sees(10, "€80").await, tracked.sees(20, "€83").await], [1, 0]);
 
@@ -403,7 +400,7 @@ async fn a_webhook_gets_the_alert_of_a_change_and_that_of_its_check(url: String)
     rule.recipients.webhook = Some("https://hook.example/".into());
     tracked.rules = Rules::from_iter([Rule {
         changed: vec!["price".into()],
-        money: MoneyLimits { fell: Some(1000), ..MoneyLimits::default() },
+        money: MoneyLimits { fell: Some(1000), ..rule.money },
         ..rule
     }]);
 

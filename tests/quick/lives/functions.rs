@@ -81,15 +81,16 @@ impl World {
     fn add_product(&mut self, product: usize, wishes: Wishes) {
         let name = NAMES[product];
         self.add_site(name, wishes.site(URL, product));
+        let rule = rule(name, wishes.has_percentage);
         self.rules.push(Rule {
             site: Some(name.into()),
             scope: Scope::WholeSite,
             money: MoneyLimits {
                 target: Limit::from_price(&price(wishes.target)),
                 rose: wishes.rises.then_some(0),
-                ..MoneyLimits::default()
+                ..rule.money
             },
-            ..rule(name, wishes.has_percentage)
+            ..rule
         });
     }
 

@@ -96,7 +96,8 @@ fn records_have_the_same_order_and_words_with_and_without_the_tracker() {
         |(id, kind)| Change { id, ..change(kind, &format!("Pump {id}"), json!({"bar": 1}), json!({"bar": 2})) };
     let mail = |phrasing: Arc<dyn Phrasing>| {
         let changes = (0..).zip(kinds.into_iter().chain(kinds)).map(record).collect();
-        Notices::new("", phrasing).alerts(&Recipients::default(), Bundle::Mail(changes)).0
+        let recipients = Recipients { rule: "pumps".into(), ..Recipients::default() };
+        Notices::new("", phrasing).alerts(&recipients, Bundle::Mail(changes)).0
     };
 
     let plain = mail(Arc::new(PlainPhrasing));
