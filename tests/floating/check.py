@@ -401,6 +401,11 @@ def main():
         except Exception:
             shell("tail -n 40 ./*.log >&2 || true")
             raise
+        finally:
+            # A node that saves its state would keep the folder from being deleted.
+            for process in cluster.processes.values():
+                process.kill()
+                process.wait()
 
 
 if __name__ == "__main__":
