@@ -81,6 +81,8 @@ async fn mib_for_versions(fields: impl Fn(u32) -> Value) -> u64 {
 #[tokio::test]
 async fn a_body_is_in_memory_once() {
     let serve = Serve::start().await;
+    let data_mib = || status_figure(serve.process.id(), "RssAnon").unwrap() / 1024;
+    let before = data_mib();
 
     // Nothing parses or stores an item that is too large.
     let status = serve.post(1, &json!({"text": "a".repeat(4 * TEXT_SIZE)})).await;
@@ -89,6 +91,8 @@ async fn a_body_is_in_memory_once() {
     // The body is freed by now. What the first tasks have taken meanwhile stays.
     let taken = serve.peak_mib().saturating_sub(status_figure(serve.process.id(), "VmRSS").unwrap() / 1024);
     assert!(taken < 16 + 8, "{taken} MiB");
+    let kept = data_mib().saturating_sub(before);
+    assert!(kept < 16, "{kept} MiB");
 }
 
 #[tokio::test]

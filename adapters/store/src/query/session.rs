@@ -64,6 +64,11 @@ impl Session {
         self.connection.query(self.query(statement.into(), values)).await.map(Rows)
     }
 
+    /// Works like [`Session::run_composed`] for a statement that is the same at each call, so that it is planned once.
+    pub(crate) async fn run_recurring(&mut self, statement: String, values: Values) -> Result<Rows, DatabaseError> {
+        self.connection.query(self.query(statement.into(), values).persistent(true)).await.map(Rows)
+    }
+
     /// Runs a constant or composed query that reads items or changes, whose size only their publisher
     /// decides. Rows beyond the weight `max` are neither kept nor parsed.
     pub(crate) async fn read_within<T: DeserializeOwned>(

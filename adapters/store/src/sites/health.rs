@@ -40,7 +40,7 @@ impl Store {
 
     /// Returns the facts about the sites with the [`value::keys`] `names`.
     pub(super) async fn health_facts(&self, names: &str) -> Result<HashMap<String, HealthFacts>, DatabaseError> {
-        let rows = self.session().await?.run_composed(select(self.extension()), Values::new(&[&names])?).await?;
+        let rows = self.session().await?.run_recurring(select(self.extension()), Values::new(&[&names])?).await?;
         facts_by_name(rows.by_key()?, self.extension())
     }
 }
@@ -53,7 +53,7 @@ pub async fn suspects(
     now_ms: i64,
 ) -> Result<HashMap<String, HealthFacts>, DatabaseError> {
     let values = Values::new(&[&names, &(Condition::Works as i64), &now_ms])?;
-    facts_by_name(session.run_composed(select(extension) + SUSPECT, values).await?.by_key()?, extension)
+    facts_by_name(session.run_recurring(select(extension) + SUSPECT, values).await?.by_key()?, extension)
 }
 
 /// Returns the statement that reads a [`HealthRow`] for each of the names `$1`.

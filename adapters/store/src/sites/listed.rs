@@ -86,7 +86,7 @@ impl Store {
         let statement =
             format!("WITH failing AS (SELECT name FROM {managed} AS managed WHERE has_problem = 1) {WORST_FIRST}");
         let values = value::Values::new(&[&others, &now_ms, &limit, &skipped, &late, &failing])?;
-        let names: Vec<String> = self.session().await?.run_composed(statement, values).await?.column()?;
+        let names: Vec<String> = self.session().await?.run_recurring(statement, values).await?.column()?;
         let names: Vec<_> = names.iter().map(String::as_str).collect();
         let catalog = self.catalog(Kind::Site, &names).await?;
         let definition = |name: &&str| {

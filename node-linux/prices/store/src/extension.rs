@@ -35,8 +35,8 @@ const RENAME: [&str; 4] = [
 /// Deletes what the removed site `$1` does not need if it is added again.
 const REMOVE: &str = "DELETE FROM product_pictures WHERE name = $1";
 
-/// These delete all rows of the site `$1`, which repeat its items. It gets new rows with its next run.
-const ERASE: [&str; 2] = ["DELETE FROM tracked_products WHERE name = $1", REMOVE];
+/// Deletes the row of the site `$1` that repeats its items. It gets a new one with its next run.
+const ERASE: &str = "DELETE FROM tracked_products WHERE name = $1";
 
 const ERASE_MATCHES: &str =
     "DELETE FROM matches WHERE item_id = ANY (ARRAY(SELECT value ->> 0 FROM jsonb_array_elements($1::jsonb)))";
@@ -92,10 +92,8 @@ impl Extension for PriceExtension {
     }
 
     async fn erase_source(&self, write: &mut Write, name: &str) -> Result<(), DatabaseError> {
-        for statement in ERASE {
-            write.session.run(statement, &[&name]).await?;
-        }
-        Ok(())
+        write.session.run(ERASE, &[&name]).await?;
+        self.remove_source(write, name).await
     }
 
     async fn erase_items(&self, write: &mut Write, keys: &str) -> Result<(), DatabaseError> {
