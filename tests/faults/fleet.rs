@@ -11,7 +11,7 @@ mod streak;
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex},
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use serde::Serialize;
@@ -55,6 +55,9 @@ const ITEMS: usize = 28;
 
 /// Crawls for which a state stays.
 const CRAWLS: u32 = 3;
+
+/// Longest time for a page of a shop that waits for the others. A scraper does not give up on it.
+const SLOWNESS_MAX: Duration = Duration::from_secs(10);
 
 /// The changes of each item in [`words`], by site and title.
 type Histories = BTreeMap<(String, String), Vec<String>>;
@@ -288,14 +291,30 @@ impl Stage {
 
     /// Waits until this many shops have had this many more states.
     async fn until_moved(&self, states: u32, shops: usize) {
-        let before = self.truth.lock().unwrap().states.clone();
-        let has_moved = |(name, now): &(&String, &u32)| **now >= before[*name] + states;
-        let moved_shops = || self.truth.lock().unwrap().states.iter().filter(has_moved).count();
-        // A shop that has moved far enough adds no progress.
-        let moves_of = |(name, now): (&String, &u32)| (now - before[name]).min(states) as usize;
+        self.until_counted(states as usize, shops, |name, _| self.truth.lock().unwrap().states[name] as usize).await;
+    }
+
+    /// Waits until `count` has risen by `steps` for this many shops.
+    ///
+    /// A shop that is done answers more and more slowly. A site from a file does not wait for the queue, so on a busy machine
+    /// its runs would fill the queue faster than it drains. Each run of a site from the API would then wait longer than the last.
+    async fn until_counted(&self, steps: usize, shops: usize, count: impl Fn(&str, &Shop) -> usize) {
+        let counts = || self.shops.iter().map(|(name, shop)| count(name, shop));
+        let before: Vec<_> = counts().collect();
+        let began = Instant::now();
         let mut wait = Wait::start();
-        while moved_shops() < shops {
-            wait.note_progress(self.truth.lock().unwrap().states.iter().map(moves_of).sum());
+        loop {
+            let done: Vec<_> = counts().zip(&before).map(|(now, before)| (now - before).min(steps)).collect();
+            let is_over = done.iter().filter(|done| **done == steps).count() >= shops;
+            let slowness = if is_over { Duration::ZERO } else { (began.elapsed() / 8).min(SLOWNESS_MAX) };
+            for ((_, shop), _) in self.shops.iter().zip(&done).filter(|(_, done)| **done == steps) {
+                shop.lock().slowness = slowness;
+            }
+            if is_over {
+                return;
+            }
+
+            wait.note_progress(done.iter().sum());
             assert!(
                 !wait.has_stalled(),
                 "the shops do not move on:\n{}\n{}",
@@ -323,8 +342,8 @@ impl Stage {
             truth.is_moving = false;
             truth.histories.clone()
         };
+        self.until_counted(CRAWLS as usize, self.shops.len(), |_, shop| shop.crawls().len()).await;
         for (name, shop) in &self.shops {
-            shop.whole_run().await;
             self.fleet.caught_up(name, shop).await;
         }
         // If alerts are missing, the report says which.

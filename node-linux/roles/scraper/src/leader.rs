@@ -11,8 +11,24 @@ use symphony_adapters::broker::{
     Broker,
     request::{Ask, AskError},
 };
-use symphony_model::work::{WorkAnswer, WorkRequest};
-use tokio::time::timeout;
+use symphony_model::{
+    lease::LEASE_MS,
+    work::{WorkAnswer, WorkRequest},
+};
+use tokio::time::{Instant, timeout};
+
+/// Longest wait for the response to a request that is not a repetition.
+pub(crate) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
+/// Longest wait for any response. The lease of the runs that it grants must not be over when it arrives.
+const RESPONSE_TIMEOUT_MAX: Duration = Duration::from_millis(LEASE_MS).saturating_sub(RESPONSE_TIMEOUT);
+
+/// Returns the timeout of a request that follows one which has taken `previous`, with or without a response.
+///
+/// The leader also works on the requests that nobody waits for any more. With a fixed timeout, a slow leader would get
+/// new ones faster than it finishes them, and no response would ever be in time.
+pub(crate) fn timeout_after(previous: Duration) -> Duration {
+    Duration::from_secs(previous.saturating_mul(3).as_secs()).clamp(RESPONSE_TIMEOUT, RESPONSE_TIMEOUT_MAX)
+}
 
 /// A scraper's way to the leader. Cheap to clone.
 #[derive(Clone)]
@@ -24,6 +40,18 @@ pub enum Leader {
 }
 
 impl Leader {
+    /// Sends one of a series of requests, and sets `limit` for the next one.
+    pub(crate) async fn ask_in_series(
+        &self,
+        request: &WorkRequest,
+        limit: &mut Duration,
+    ) -> Result<WorkAnswer, AskError> {
+        let sent_at = Instant::now();
+        let response = self.ask(request, *limit).await;
+        *limit = timeout_after(sent_at.elapsed());
+        response
+    }
+
     /// Sends a request once.
     pub(crate) async fn ask(&self, request: &WorkRequest, limit: Duration) -> Result<WorkAnswer, AskError> {
         let request = serde_json::to_vec(request).unwrap_or_default().into();
@@ -38,5 +66,16 @@ impl Leader {
             }
         };
         serde_json::from_slice(&response?).map_err(|error| AskError::Unanswered(format!("an unknown answer: {error}")))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_timeout_follows_the_previous_request_and_ends_within_the_lease() {
+        let after = |ms| timeout_after(Duration::from_millis(ms));
+        assert_eq!([0, 900, 3000, 3500, 9000, 3_600_000].map(after), [3, 3, 9, 10, 12, 12].map(Duration::from_secs));
     }
 }

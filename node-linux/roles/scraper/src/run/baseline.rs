@@ -47,7 +47,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::{SiteRunner, begin::Opened};
 use crate::{
     hash::Hash128,
-    leader::Leader,
+    leader::{Leader, RESPONSE_TIMEOUT},
     memory::SMALL_ITEMS_MAX,
     publish::run_messages::RunReporter,
     state::{
@@ -58,8 +58,6 @@ use crate::{
     },
 };
 
-/// Longest wait for one response.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Backoff between requests.
 const BACKOFF_FIRST: Duration = Duration::from_millis(10);
 const BACKOFF_LONGEST: Duration = Duration::from_millis(500);
@@ -171,6 +169,7 @@ impl Baseline<'_> {
         let queue_time = &self.runner.shared.queue_time;
         let first_wait = queue_time.borrow().mul_f32(FIRST_WAIT_SHARE).clamp(BACKOFF_FIRST, BACKOFF_LONGEST);
         let mut backoff = Backoff::new(first_wait, BACKOFF_LONGEST);
+        let mut limit = RESPONSE_TIMEOUT;
 
         // None while the start must be published, for the first time or again.
         let mut published_at = None::<Instant>;
@@ -184,7 +183,7 @@ impl Baseline<'_> {
             let waited = published_at.map(|at| at.elapsed()).unwrap_or_default();
             let request =
                 WorkRequest::Baseline { site: self.site(), started_at_ms: reporter.started_at_ms, after: None };
-            match self.comparison.leader.ask(&request, RESPONSE_TIMEOUT).await {
+            match self.comparison.leader.ask_in_series(&request, &mut limit).await {
                 Ok(WorkAnswer::Baseline(page)) => {
                     queue_time.send_replace(waited);
                     // If this machine's clock is far from the database's, the run starts again by the database's clock.
@@ -371,9 +370,10 @@ impl Baseline<'_> {
     /// Repeats a request until the leader answers. Returns none if that takes too long.
     async fn ask(&self, request: &WorkRequest) -> Option<WorkAnswer> {
         let mut backoff = Backoff::new(BACKOFF_FIRST, BACKOFF_LONGEST);
+        let mut limit = RESPONSE_TIMEOUT;
         let attempts = async {
             loop {
-                match self.comparison.leader.ask(request, RESPONSE_TIMEOUT).await {
+                match self.comparison.leader.ask_in_series(request, &mut limit).await {
                     Ok(response) => return response,
                     Err(_) => sleep(backoff.next_wait()).await,
                 }

@@ -21,10 +21,11 @@ use symphony_model::{
 use tokio::time::{Instant, sleep_until};
 
 use super::slots::{Slot, Slots, millis};
-use crate::{hash::Hash128, leader::Leader};
+use crate::{
+    hash::Hash128,
+    leader::{Leader, RESPONSE_TIMEOUT, timeout_after},
+};
 
-/// Longest wait for a response. A declaration gets a millisecond more for each site.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Longest wait for the response to the last poll of a scraper that stops.
 const LAST_POLL_TIMEOUT: Duration = Duration::from_secs(1);
 /// Shortest and longest time between polls, unless a run ends.
@@ -74,6 +75,8 @@ pub(super) struct Poller {
     /// Whether this process has stood still for a lease since the latest response.
     has_stalled: bool,
     next_at: Instant,
+    /// Longest wait for the next response.
+    limit: Duration,
     /// The runs that the leader does not know to have ended, with the time of their end.
     ended: HashMap<String, (Ended, Instant)>,
     pending: Option<PendingRequest>,
@@ -120,6 +123,7 @@ impl Poller {
             asked_at: Instant::now(),
             has_stalled: false,
             next_at: Instant::now(),
+            limit: RESPONSE_TIMEOUT,
             ended: HashMap::new(),
             pending: None,
         }
@@ -146,7 +150,7 @@ impl Poller {
             return;
         }
         let mut reported = Vec::new();
-        let mut limit = RESPONSE_TIMEOUT;
+        let mut limit = self.limit;
         let request = if self.is_single {
             WorkRequest::Identify { names: sites.map(|site| site.name.clone()).collect() }
         } else if self.is_declared {
@@ -154,7 +158,8 @@ impl Poller {
         } else {
             let source =
                 Source { id: self.id.clone(), label: self.label.clone(), entries: sites.map(Site::entry).collect() };
-            limit += Duration::from_millis(source.entries.len() as u64);
+            // A declaration gets a millisecond for each site.
+            limit = limit.max(RESPONSE_TIMEOUT + Duration::from_millis(source.entries.len() as u64));
             WorkRequest::Declare { source, process: self.process, is_start: self.is_start }
         };
         let leader = self.leader.clone();
@@ -173,6 +178,7 @@ impl Poller {
         let PendingRequest { sent_at, reported, .. } = self.pending.take()?;
         let now = Instant::now();
         let lease = Duration::from_millis(LEASE_MS);
+        self.limit = timeout_after(now - sent_at);
         self.has_stalled |= now - std::mem::replace(&mut self.asked_at, now) > lease;
         let response = match response {
             Ok(response) => response,
@@ -263,6 +269,8 @@ impl Poller {
         };
 
         if !self.has_answered && self.began.elapsed() < first_wait {
+            // The sites of the file wait for the end of the next request.
+            self.limit = RESPONSE_TIMEOUT;
             self.next_at = Instant::now() + SOON;
             return false;
         }
@@ -291,25 +299,48 @@ fn id_of(origin: &impl serde::Serialize) -> String {
 #[cfg(test)]
 mod tests {
     use symphony_adapters::tls::Tls;
+    use tempfile::TempDir;
 
     use super::*;
 
-    /// Returns whether the scraper goes on alone after this result of a request.
+    async fn poller_in(folder: &TempDir) -> Poller {
+        let url = format!("sqlite:{}/queue.db", folder.path().display());
+        let leader = Leader::Queue(
+            symphony_adapters::broker::open(&url, "items", None, &Tls::new(None).unwrap()).await.unwrap(),
+        );
+        Poller::new(leader, None, &Scraper::default(), false)
+    }
+
+    fn silence() -> Result<WorkAnswer, AskError> {
+        Err(AskError::Unanswered(String::new()))
+    }
+
+    /// Returns whether the scraper goes on alone after this result of a request. Silence lasts until the timeout.
     async fn is_alone_after(poller: &mut Poller, result: Result<WorkAnswer, AskError>) -> bool {
-        let response = Box::pin(async { result });
-        poller.pending = Some(PendingRequest { response, sent_at: Instant::now(), reported: Vec::new() });
+        let sent_at = Instant::now() - if result.is_ok() { Duration::ZERO } else { poller.limit };
+        poller.pending = Some(PendingRequest { response: Box::pin(async { result }), sent_at, reported: Vec::new() });
         matches!(poller.next().await, Some(PollOutcome::Alone { .. }))
+    }
+
+    #[tokio::test]
+    async fn a_slow_leader_gets_more_time_but_does_not_delay_the_first_runs() {
+        let folder = tempfile::tempdir().unwrap();
+        let poller = &mut poller_in(&folder).await;
+        assert!(!is_alone_after(poller, silence()).await);
+        assert_eq!(poller.limit, RESPONSE_TIMEOUT);
+
+        poller.began -= FIRST_WAIT_CONNECTED;
+        assert!(is_alone_after(poller, silence()).await);
+        assert!(poller.limit >= 3 * RESPONSE_TIMEOUT);
+
+        assert!(!is_alone_after(poller, Ok(WorkAnswer::Sites(Vec::new()))).await);
+        assert_eq!(poller.limit, RESPONSE_TIMEOUT);
     }
 
     #[tokio::test]
     async fn a_scraper_that_has_stood_still_for_a_lease_waits_for_the_leader() {
         let folder = tempfile::tempdir().unwrap();
-        let url = format!("sqlite:{}/queue.db", folder.path().display());
-        let leader = Leader::Queue(
-            symphony_adapters::broker::open(&url, "items", None, &Tls::new(None).unwrap()).await.unwrap(),
-        );
-        let poller = &mut Poller::new(leader, None, &Scraper::default(), false);
-        let silence = || Err(AskError::Unanswered(String::new()));
+        let poller = &mut poller_in(&folder).await;
         let response = || Ok(WorkAnswer::Sites(Vec::new()));
         assert!(!is_alone_after(poller, response()).await && is_alone_after(poller, silence()).await);
 

@@ -4,8 +4,8 @@ use symphony_adapters::backoff::Backoff;
 use symphony_model::work::{WorkAnswer, WorkRequest};
 use tokio::time::{sleep, timeout};
 
-use super::{BACKOFF_FIRST, BACKOFF_LONGEST, Baseline, RESPONSE_TIMEOUT, START_AGAIN_AFTER};
-use crate::{fetch::picture, publish::run_messages::RunReporter};
+use super::{BACKOFF_FIRST, BACKOFF_LONGEST, Baseline, START_AGAIN_AFTER};
+use crate::{fetch::picture, leader::RESPONSE_TIMEOUT, publish::run_messages::RunReporter};
 
 impl Baseline<'_> {
     /// Fetches the picture that the check has named, for the leader.
