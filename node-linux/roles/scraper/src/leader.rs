@@ -11,16 +11,13 @@ use symphony_adapters::broker::{
     Broker,
     request::{Ask, AskError},
 };
-use symphony_model::{
-    lease::LEASE_MS,
-    work::{WorkAnswer, WorkRequest},
-};
+use symphony_model::work::{WorkAnswer, WorkRequest};
 use tokio::time::{Instant, timeout};
 
-/// Longest wait for the response to a request that is not a repetition.
+/// Longest wait for a response, unless the leader has been slow.
 pub(crate) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
-/// Longest wait for any response. The lease of the runs that it grants must not be over when it arrives.
-const RESPONSE_TIMEOUT_MAX: Duration = Duration::from_millis(LEASE_MS).saturating_sub(RESPONSE_TIMEOUT);
+/// Longest wait for any response. After 10 s without a poll, the leader would begin its schedule again.
+const RESPONSE_TIMEOUT_MAX: Duration = Duration::from_secs(9);
 
 /// Returns the timeout of a request that follows one which has taken `previous`, with or without a response.
 ///
@@ -74,8 +71,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_timeout_follows_the_previous_request_and_ends_within_the_lease() {
+    fn a_timeout_follows_the_previous_request_within_its_bounds() {
         let after = |ms| timeout_after(Duration::from_millis(ms));
-        assert_eq!([0, 900, 3000, 3500, 9000, 3_600_000].map(after), [3, 3, 9, 10, 12, 12].map(Duration::from_secs));
+        assert_eq!([0, 900, 1500, 3000, 3_600_000].map(after), [3, 3, 4, 9, 9].map(Duration::from_secs));
     }
 }

@@ -15,7 +15,7 @@ use symphony_adapters::broker::request::AskError;
 use symphony_config::{Scraper, Site};
 use symphony_model::{
     definition::Source,
-    lease::LEASE_MS,
+    lease::{LEASE_MS, SILENT_AFTER_MS},
     work::{Ended, KnownSite, Orders, Poll, WorkAnswer, WorkRequest},
 };
 use tokio::time::{Instant, sleep_until};
@@ -38,6 +38,8 @@ const SOON: Duration = Duration::from_millis(50);
 const FIRST_WAIT_DISCONNECTED: Duration = Duration::from_secs(3);
 /// Longest wait for the first response while the broker is connected.
 const FIRST_WAIT_CONNECTED: Duration = Duration::from_secs(10);
+/// Time without a poll after which the leader gives a scraper's sites to others.
+const SILENT_AFTER: Duration = Duration::from_millis(SILENT_AFTER_MS.cast_unsigned());
 /// Most ended runs in one poll.
 const ENDED_MAX: usize = 1000;
 
@@ -66,7 +68,8 @@ pub(super) struct Poller {
     /// Whether the next declaration asks the leader to make the sites of the file due.
     is_start: bool,
     polls: u64,
-    began: Instant,
+    /// When the latest response has arrived, or else when the scraper has started.
+    unanswered_since: Instant,
     has_answered: bool,
     /// Whether the log says that no leader answers. The next response clears it.
     has_warned: bool,
@@ -117,7 +120,7 @@ impl Poller {
             is_declared: false,
             is_start: true,
             polls: 0,
-            began: Instant::now(),
+            unanswered_since: Instant::now(),
             has_answered: false,
             has_warned: false,
             asked_at: Instant::now(),
@@ -178,7 +181,10 @@ impl Poller {
         let PendingRequest { sent_at, reported, .. } = self.pending.take()?;
         let now = Instant::now();
         let lease = Duration::from_millis(LEASE_MS);
-        self.limit = timeout_after(now - sent_at);
+        // A request may also be lost, as with a frozen manager. While the scraper can keep its sites, it asks again soon.
+        if response.is_ok() || now - self.unanswered_since > SILENT_AFTER {
+            self.limit = timeout_after(now - sent_at);
+        }
         self.has_stalled |= now - std::mem::replace(&mut self.asked_at, now) > lease;
         let response = match response {
             Ok(response) => response,
@@ -192,6 +198,7 @@ impl Poller {
         };
 
         self.has_answered = true;
+        self.unanswered_since = now;
         self.has_stalled = false;
         if std::mem::take(&mut self.has_warned) {
             tracing::info!("a leader hands out the runs");
@@ -268,9 +275,7 @@ impl Poller {
             AskError::Unanswered(_) => FIRST_WAIT_CONNECTED,
         };
 
-        if !self.has_answered && self.began.elapsed() < first_wait {
-            // The sites of the file wait for the end of the next request.
-            self.limit = RESPONSE_TIMEOUT;
+        if !self.has_answered && self.unanswered_since.elapsed() < first_wait {
             self.next_at = Instant::now() + SOON;
             return false;
         }
@@ -323,18 +328,20 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_slow_leader_gets_more_time_but_does_not_delay_the_first_runs() {
+    async fn a_slow_leader_gets_more_time_but_a_lost_poll_is_repeated_soon() {
         let folder = tempfile::tempdir().unwrap();
         let poller = &mut poller_in(&folder).await;
-        assert!(!is_alone_after(poller, silence()).await);
+        is_alone_after(poller, silence()).await;
         assert_eq!(poller.limit, RESPONSE_TIMEOUT);
 
-        poller.began -= FIRST_WAIT_CONNECTED;
-        assert!(is_alone_after(poller, silence()).await);
-        assert!(poller.limit >= 3 * RESPONSE_TIMEOUT);
+        poller.unanswered_since -= SILENT_AFTER;
+        is_alone_after(poller, silence()).await;
+        assert_eq!(poller.limit, 3 * RESPONSE_TIMEOUT);
 
-        assert!(!is_alone_after(poller, Ok(WorkAnswer::Sites(Vec::new()))).await);
-        assert_eq!(poller.limit, RESPONSE_TIMEOUT);
+        for result in [Ok(WorkAnswer::Sites(Vec::new())), silence()] {
+            is_alone_after(poller, result).await;
+            assert!(poller.limit < 3 * RESPONSE_TIMEOUT);
+        }
     }
 
     #[tokio::test]
