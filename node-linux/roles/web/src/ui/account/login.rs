@@ -83,7 +83,8 @@ pub(crate) fn form(console: &Console, next: Option<&str>) -> Markup {
     let is_private = console.web.config.api.private;
     let hint = match &console.dev {
         Some(_) if !is_private => {
-            "The token is in the file `api.token` of the data folder, by default `symphony-data`."
+            "`symphony password` prints a link that sets a password. The token is in the file `api.token` of the data \
+             folder, by default `symphony-data`."
         }
         None if !console.web.is_standalone => CLUSTER_HINT,
         _ => FORGOTTEN,
