@@ -12,7 +12,7 @@ use symphony_tests::{
 /// Compares the pipeline with the queue alone and the database alone.
 #[derive(Parser)]
 struct Arguments {
-    /// Measure another build of `symphony`, such as an installed program or an earlier release.
+    /// Measure another build of `symphony` that has the same tables, such as an installed program.
     #[arg(long)]
     program: Option<String>,
     /// Number of items in each measurement of a rate.
