@@ -44,8 +44,8 @@ def copy_libraries() -> None:
     for manifest in COPY.rglob("Cargo.toml"):
         delete(manifest, r"^\[.*dev-dependencies\]\n(.+\n)*")
         delete(manifest, r"^symphony-same-build\b.*\n")
+    delete(COPY / "Cargo.toml", r'^.* path = "tests/.*\n')
     delete(COPY / "Cargo.toml", r'"tests[\w/-]*",?')
-    delete(COPY / "Cargo.toml", r"^symphony-sim\b.*\n")
     delete(COPY / "node-mcu/Cargo.toml", r"^members = .*\n")
 
 
