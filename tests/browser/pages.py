@@ -84,7 +84,7 @@ def test_a_page_outlives_a_node_that_is_killed_or_frozen(browser):
             expect(page.locator(".members .bad, .alarm")).to_have_count(0)
             frozen = roles.leader()["node"]
             with failover(page, frozen, "frozen"):
-                roles.running[frozen].send_signal(signal.SIGSTOP)
+                freeze(roles, frozen)
 
             with get(f"{roles.manager}/app/cluster/events", headers={"Origin": "http://evil.example"}, stream=True) as events:
                 assert "Access-Control-Allow-Origin" not in events.headers
@@ -306,6 +306,15 @@ def track_reloads(page):
     documents, page.reloads = [], False
     page.on("response", lambda response: response.request.is_navigation_request() and documents.append(response))
     page.on("load", lambda _: setattr(page, "reloads", any("refresh" in it.headers for it in documents[-1:])))
+
+
+def freeze(roles, node):
+    """Freezes a node between two of its transactions. Unlike PostgreSQL, SQLite cannot take a lock from a process."""
+    with closing(sqlite3.connect(roles.folder / "symphony-data/symphony.db", timeout=DEADLINE)) as database:
+        database.execute("BEGIN IMMEDIATE")
+        process = roles.running[node]
+        process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, process.pid, os.WSTOPPED)
 
 
 @contextmanager
