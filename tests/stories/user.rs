@@ -8,11 +8,15 @@ use symphony_tests::{
     html::{default_entries, select},
     symphony::Visitor,
 };
+use tokio::sync::Semaphore;
 use url::form_urlencoded;
 
 use crate::{Outcome, page::Price};
 
 const PASSWORD: &str = "a long password";
+
+/// Forms that are on their way at once. Many stories share the user, and the program keeps only eight slow readings.
+const FORMS_AT_ONCE: usize = 4;
 
 pub(crate) struct User {
     base_url: String,
@@ -21,6 +25,7 @@ pub(crate) struct User {
     api: Visitor,
     cookie: String,
     csrf: String,
+    forms: Semaphore,
 }
 
 /// A form with the values that a browser would send.
@@ -40,6 +45,7 @@ impl User {
             api: Visitor::bearing(token),
             cookie: String::new(),
             csrf: String::new(),
+            forms: Semaphore::new(FORMS_AT_ONCE),
         }
     }
 
@@ -81,7 +87,7 @@ impl User {
     /// Returns the rows of the watchlist for a shop.
     pub(crate) async fn watchlist(&self, host: &str) -> Outcome<Vec<Value>> {
         let request = self.api.client().get(format!("{}/v1/watchlist?shop={host}", self.base_url));
-        let mut page: Value = accepted(request.send().await?).await?.json().await?;
+        let mut page: Value = send_patiently(request).await?.json().await?;
         Ok(serde_json::from_value(page["rows"].take())?)
     }
 
@@ -102,14 +108,19 @@ impl User {
 
     /// Opens a page, and returns its form with this control.
     pub(crate) async fn open(&self, path: &str, control: &str) -> Outcome<Form> {
-        Form::parse(&self.load(path).await?.text().await?, control)
+        Form::parse(&send_patiently(self.page(path)).await?.text().await?, control)
     }
 
     pub(crate) async fn submit(&self, form: Form) -> Outcome<Response> {
+        let _turn = self.forms.acquire().await?;
+        patiently(|| self.submit_once(&form)).await
+    }
+
+    async fn submit_once(&self, form: &Form) -> Outcome<Response> {
         let body = form_urlencoded::Serializer::new(String::new()).extend_pairs(&form.values).finish();
         let request = self.browser.client().post(format!("{}{}", self.base_url, form.action)).timeout(PATIENCE);
         let request = request.header(header::CONTENT_TYPE, "application/x-www-form-urlencoded");
-        let response = accepted(request.header(header::COOKIE, &self.cookie).body(body).send().await?).await?;
+        let response = request.header(header::COOKIE, &self.cookie).body(body).send().await?;
 
         // On a busy machine, the program reads a pasted page in the background.
         let location = response.headers().get(header::LOCATION).and_then(|location| location.to_str().ok());
@@ -121,14 +132,15 @@ impl User {
 
     /// Reloads the page about a reading until it shows the result.
     async fn wait_for_reading(&self, path: &str) -> Outcome<Response> {
-        let is_reading = async || -> Outcome<bool> { Ok(self.load(path).await?.text().await?.contains("<progress")) };
+        let is_reading =
+            async || -> Outcome<bool> { Ok(self.page(path).send().await?.text().await?.contains("<progress")) };
         until("the end of the reading", async || (!is_reading().await.unwrap_or(false)).then_some(())).await;
-        self.load(path).await
+        Ok(self.page(path).send().await?)
     }
 
-    async fn load(&self, path: &str) -> Outcome<Response> {
+    fn page(&self, path: &str) -> RequestBuilder {
         let request = self.browser.client().get(format!("{}{path}", self.base_url)).timeout(PATIENCE);
-        accepted(request.header(header::COOKIE, &self.cookie).send().await?).await
+        request.header(header::COOKIE, &self.cookie)
     }
 
     fn blank(&self, action: &str) -> Form {
@@ -177,15 +189,23 @@ impl Form {
     }
 }
 
-/// Repeats a request while the program asks for that, as it does when many runs keep its database busy.
 async fn send_patiently(request: RequestBuilder) -> Outcome<Response> {
-    let is_busy =
-        |sent: &reqwest::Result<Response>| sent.as_ref().is_ok_and(|it| it.status() == StatusCode::SERVICE_UNAVAILABLE);
-    let attempt = || {
+    patiently(|| {
         let sending = request.try_clone().expect("the body is no stream").send();
+        async move { Ok(sending.await?) }
+    })
+    .await
+}
+
+/// Repeats a request while the program asks for that, as it does when many runs keep its database busy.
+async fn patiently<F: Future<Output = Outcome<Response>>>(send: impl Fn() -> F) -> Outcome<Response> {
+    let is_busy =
+        |sent: &Outcome<Response>| sent.as_ref().is_ok_and(|it| it.status() == StatusCode::SERVICE_UNAVAILABLE);
+    let attempt = || {
+        let sending = send();
         async move { Some(sending.await).filter(|sent| !is_busy(sent)) }
     };
-    accepted(until("the API takes a request", attempt).await?).await
+    accepted(until("the program takes a request", attempt).await?).await
 }
 
 async fn accepted(response: Response) -> Outcome<Response> {
