@@ -68,8 +68,7 @@ impl User {
 
     pub(crate) async fn name_mail_server(&self, port: u16) -> Outcome {
         let server = json!({"host": "127.0.0.1", "port": port, "encryption": "none", "to": ["owner@example.org"]});
-        let request = self.api.client().put(format!("{}/v1/settings/mail", self.base_url));
-        accepted(request.json(&server).send().await?).await.map(drop)
+        self.put("/v1/settings/mail", &server).await
     }
 
     /// Pastes a text, and presses "Read it".
@@ -86,8 +85,7 @@ impl User {
 
     /// Returns the rows of the watchlist for a shop.
     pub(crate) async fn watchlist(&self, host: &str) -> Outcome<Vec<Value>> {
-        let request = self.api.client().get(format!("{}/v1/watchlist?shop={host}", self.base_url));
-        let mut page: Value = send_patiently(request).await?.json().await?;
+        let mut page = self.get(&format!("/v1/watchlist?shop={host}")).await?;
         Ok(serde_json::from_value(page["rows"].take())?)
     }
 
