@@ -90,6 +90,8 @@ async fn a_newcomer_meets_no_dead_end_beside_dev() {
     assert!(succeed(&["password"]).await.contains(&format!("{manager}/app/password")));
     assert!(succeed(&["health", "web", "--timeout=30s"]).await.contains(&node));
     assert!(succeed(&["health", "manager", "--timeout=30s"]).await.contains(&manager));
+    // Until the scraper has declared its site, the product would simply get a new one.
+    until("the shop's site", async || run(&["site", "show", "shop"]).1.contains(&dev.base("shop"))).await;
     let product = format!("{}/product/a", dev.base("shop"));
     until("the advice", async || run(&["site", "add", &product]).2.contains("--name").then_some(())).await;
     succeed(&["site", "add", &product, "--name=own"]).await;
