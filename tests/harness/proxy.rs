@@ -1,5 +1,11 @@
 //! A TCP proxy that can cut connections, or stop forwarding so that each side sees the other as paused.
-use std::net::SocketAddr;
+use std::{
+    net::SocketAddr,
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
+};
 
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -14,7 +20,9 @@ use tokio::{
 #[derive(Debug)]
 pub struct Proxy {
     url: String,
+    port: u16,
     state: watch::Sender<State>,
+    connections: Arc<AtomicUsize>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -45,14 +53,27 @@ impl Proxy {
         let listener = TcpListener::bind(("127.0.0.1", 0)).await.expect("loopback has a free port");
         let own = listener.local_addr().expect("a bound socket has an address");
         let state = watch::Sender::new(State { mode: Forwarding::Open, cuts: 0, hold_at: None });
-        tokio::spawn(accept(listener, server, state.subscribe()));
-        Self { url: url.replace(&server.to_string(), &own.to_string()), state }
+        let connections = Arc::default();
+        tokio::spawn(accept(listener, server, state.subscribe(), Arc::clone(&connections)));
+        Self { url: url.replace(&server.to_string(), &own.to_string()), port: own.port(), state, connections }
     }
 
     /// Returns the URL that reaches the server through the proxy.
     #[must_use]
     pub fn url(&self) -> String {
         self.url.clone()
+    }
+
+    /// Returns the port on which it listens.
+    #[must_use]
+    pub fn port(&self) -> u16 {
+        self.port
+    }
+
+    /// Returns the number of connections that clients have opened so far.
+    #[must_use]
+    pub fn connections(&self) -> usize {
+        self.connections.load(Ordering::Relaxed)
     }
 
     /// Stops forwarding; connections stay open.
@@ -76,12 +97,13 @@ impl Proxy {
     }
 }
 
-async fn accept(listener: TcpListener, server: SocketAddr, mut state: watch::Receiver<State>) {
+async fn accept(listener: TcpListener, server: SocketAddr, mut state: watch::Receiver<State>, count: Arc<AtomicUsize>) {
     loop {
         tokio::select! {
             // The proxy was dropped.
             () = dropped(&mut state) => return,
             Ok((client, _)) = listener.accept() => {
+                count.fetch_add(1, Ordering::Relaxed);
                 let State { mode, cuts, .. } = *state.borrow();
                 if mode != Forwarding::Cut && let Ok(server) = TcpStream::connect(server).await {
                     let (client_read, client_write) = client.into_split();

@@ -14,11 +14,8 @@ macro_rules! number {
 
 /// Returns a row if it has locked the name `$1`. The timeout frees the lock of a frozen process, and is long enough for
 /// a process at work.
-const TRY_LOCK: &str = concat!(
-    "SELECT 1::bigint FROM set_config('idle_session_timeout', '15min', false) WHERE pg_try_advisory_lock(",
-    number!(),
-    ")"
-);
+const TRY_LOCK: &str =
+    concat!("SELECT set_config('idle_session_timeout', '15min', false) WHERE pg_try_advisory_lock(", number!(), ")");
 
 /// Returns a row if a session has locked the name `$1`. `pg_locks` shows the two halves of the lock's number.
 const IS_LOCKED: &str = concat!(
@@ -51,11 +48,11 @@ impl Lock {
 impl Database {
     /// Locks a name. Returns none if another process holds the lock. SQLite serves one process, so there it is free.
     pub async fn try_lock(&self, name: &'static str) -> Result<Option<Lock>, DatabaseError> {
-        // The lock belongs to the connection, so the connection must not return to the pool.
-        let mut session = self.session().await?.closing_on_drop();
+        let mut session = self.session().await?;
         let is_taken =
             self.connector().is_sqlite() || session.query(sqlx::query(TRY_LOCK).bind(name)).await?.has_rows();
-        Ok(is_taken.then_some(Lock { session }))
+        // The lock belongs to the connection, so the connection must not return to the pool.
+        Ok(is_taken.then(|| Lock { session: session.closing_on_drop() }))
     }
 
     /// Returns whether a name is locked. Unlike [`Self::try_lock`], this never looks like a lock to another process.

@@ -3,7 +3,7 @@
 use std::fmt;
 
 /// A failure to connect or to migrate.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Obstacle {
     /// What has failed.
     pub problem: String,

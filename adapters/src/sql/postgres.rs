@@ -16,7 +16,10 @@ use sqlx::{
     ConnectOptions as _,
     postgres::{PgConnectOptions, PgSslMode},
 };
-use tokio::{sync::watch, time::timeout};
+use tokio::{
+    sync::{Mutex, watch},
+    time::{Instant, timeout},
+};
 
 pub use self::url::PostgresUrl;
 use self::{tls_files::TlsFiles, url::Host};
@@ -56,6 +59,8 @@ pub(super) struct Server {
     pub(super) host: Host,
     /// Whether it is known to give each client a session of its own.
     has_sessions: AtomicBool,
+    /// The latest attempt to connect that has failed, with the time of its end. A search holds the lock during its attempt.
+    failure: Mutex<Option<(Obstacle, Instant)>>,
 }
 
 /// The result of a search through the servers.
@@ -71,7 +76,8 @@ impl Servers {
         let named = url.parameter("sslrootcert").map(Path::new).or(ca).map(Path::to_owned);
         let ca = named.or_else(|| env::var_os("PGSSLROOTCERT").map(PathBuf::from));
         let ca = ca.filter(|file| !file.as_os_str().is_empty() && file != Path::new(url::SYSTEM_AUTHORITIES));
-        let all = url.hosts.iter().map(|host| Server { host: host.clone(), has_sessions: false.into() }).collect();
+        let server = |host: &Host| Server { host: host.clone(), has_sessions: false.into(), failure: Mutex::default() };
+        let all = url.hosts.iter().map(server).collect();
         Self { url, all, ca, latest: AtomicUsize::new(0), search_failure: watch::Sender::default() }
     }
 
@@ -105,7 +111,7 @@ impl Servers {
         let mut read_only = None;
         let mut obstacles = Vec::new();
         for (position, server) in self.all.iter().enumerate().cycle().skip(first).take(self.all.len()) {
-            let obstacle = match self.connect_to(server).await {
+            let obstacle = match self.connect_in_turn(server).await {
                 Ok((connection, None)) => {
                     self.search_failure.send_replace(None);
                     return Ok(Found { connection, position, is_writable: true });
@@ -126,6 +132,20 @@ impl Servers {
         // A standby that serves the reads must not hide why the primary cannot be used.
         self.search_failure.send_replace(Some(failure.to_string()));
         read_only.ok_or(failure)
+    }
+
+    /// Connects after the attempts that are under way at this server. If one of those fails, returns its failure, so that
+    /// a silent server costs all searches one timeout.
+    ///
+    /// A login costs both sides far more than a statement. Many at once would make a slow machine miss its timeouts. That
+    /// closes further connections, so that it would never recover.
+    async fn connect_in_turn(&self, server: &Server) -> Result<(Connection, Option<Obstacle>), Obstacle> {
+        let asked_at = Instant::now();
+        let mut failure = server.failure.lock().await;
+        if let Some((obstacle, _)) = failure.as_ref().filter(|(_, failed_at)| *failed_at > asked_at) {
+            return Err(obstacle.clone());
+        }
+        self.connect_to(server).await.inspect_err(|obstacle| *failure = Some((obstacle.clone(), Instant::now())))
     }
 
     /// Returns a connection with [`SETUP`], and why the server is read-only, if it is.

@@ -4,6 +4,7 @@ mod accounts;
 mod backup;
 mod check;
 mod hosts;
+mod logins;
 mod nodes;
 mod pooler;
 mod replication;
@@ -55,6 +56,9 @@ pub(crate) fn trials() -> Vec<Trial> {
         check::the_check_finds_what_would_refuse_the_start,
         hosts::sockets_and_lists_of_hosts_connect,
         hosts::a_silent_host_does_not_hide_the_next_one,
+        logins::many_callers_wait_for_one_login_at_a_slow_server,
+        logins::many_callers_wait_only_once_for_a_silent_host,
+        logins::a_refused_lock_leaves_its_connection_as_it_was,
         replication::every_table_works_in_a_publication,
     ];
     on_shared_server![&[PROGRAMS, &[PgBouncer::PROGRAM]].concat();

@@ -71,17 +71,28 @@ pub(super) async fn a_former_primary_that_wakes_up_is_not_used_again() {
     let (former, successor) = (Postgres::start_with(&["log_connections=on"]), Postgres::start());
     let (on_former, on_successor) = (former.create_database(), successor.create_database());
     let (_, token) = open_as_leader(&on_successor).await;
-    let proxy = Proxy::start(&on_former).await;
-    let both = proxy.url().replace("/test", &format!(",127.0.0.1:{}/test", successor.port()));
+    let (to_former, to_successor) = (Proxy::start(&on_former).await, Proxy::start(&on_successor).await);
+    let both = to_former.url().replace("/test", &format!(",127.0.0.1:{}/test", to_successor.port()));
     let database = Database::open(&format!("{both}?application_name=node")).await.unwrap();
     let logins = || former.log().matches("application_name=node").count();
+    let attempts_after = |before| {
+        let (database, to_former) = (&database, &to_former);
+        until("an attempt at the former primary", move || async move {
+            let _ = tokio::time::timeout(Duration::from_millis(500), database.ping()).await;
+            to_former.connections() > before
+        })
+    };
 
-    // Each impatient caller leaves an attempt behind that still waits for the former primary.
-    proxy.pause();
+    // One search has moved on to the successor. Before it ends, a second one begins to wait for the former primary.
+    to_former.pause();
+    to_successor.pause();
     let before = logins();
-    let ping = async || tokio::time::timeout(Duration::from_secs(2), database.ping()).await.ok()?.ok();
-    until("the successor", ping).await;
-    proxy.resume();
+    attempts_after(to_former.connections()).await;
+    until("an attempt at the successor", async || to_successor.connections() > 0).await;
+    attempts_after(to_former.connections()).await;
+    to_successor.resume();
+    until("the successor", async || database.ping().await.is_ok()).await;
+    to_former.resume();
     until("a late login", async || (logins() > before).then_some(())).await;
     let sessions = "SELECT COUNT(*) FROM pg_stat_activity WHERE application_name = 'node'";
     until("the end of its session", async || (number(&on_former, sessions).await == 0).then_some(())).await;
