@@ -73,7 +73,8 @@ pub(super) async fn a_former_primary_that_wakes_up_is_not_used_again() {
     let (_, token) = open_as_leader(&on_successor).await;
     let (to_former, to_successor) = (Proxy::start(&on_former).await, Proxy::start(&on_successor).await);
     let both = to_former.url().replace("/test", &format!(",127.0.0.1:{}/test", to_successor.port()));
-    let database = Database::open(&format!("{both}?application_name=node")).await.unwrap();
+    // The second search must outlast the logins at the successor, also on a busy machine.
+    let database = Database::open(&format!("{both}?application_name=node&connect_timeout=20")).await.unwrap();
     let logins = || former.log().matches("application_name=node").count();
     let attempts_after = |before| {
         let (database, to_former) = (&database, &to_former);

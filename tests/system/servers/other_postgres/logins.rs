@@ -27,7 +27,8 @@ pub(super) async fn many_callers_wait_only_once_for_a_silent_host(server: &Postg
     let url = server.create_database();
     let (first, second) = (Proxy::start(&url).await, Proxy::start(&url).await);
     let both = first.url().replace("/test", &format!(",127.0.0.1:{}/test", second.port()));
-    let (database, _) = Database::connect(&both, None).await.unwrap();
+    // On a busy machine, the second host must not count as silent too.
+    let (database, _) = Database::connect(&format!("{both}?connect_timeout=20"), None).await.unwrap();
     let before = first.connections();
 
     first.pause();
