@@ -71,13 +71,15 @@ pub(super) async fn a_former_primary_that_wakes_up_is_not_used_again() {
     let (former, successor) = (Postgres::start_with(&["log_connections=on"]), Postgres::start());
     let (on_former, on_successor) = (former.create_database(), successor.create_database());
     let (_, token) = open_as_leader(&on_successor).await;
-    let (to_former, to_successor) = (Proxy::start(&on_former).await, Proxy::start(&on_successor).await);
+    let to_former = Proxy::start(&on_former).await;
+    let to_successor = Proxy::start(&on_successor).await;
     let both = to_former.url().replace("/test", &format!(",127.0.0.1:{}/test", to_successor.port()));
     // The second search must outlast the logins at the successor, also on a busy machine.
     let database = Database::open(&format!("{both}?application_name=node&connect_timeout=20")).await.unwrap();
     let logins = || former.log().matches("application_name=node").count();
     let attempts_after = |before| {
-        let (database, to_former) = (&database, &to_former);
+        let database = &database;
+        let to_former = &to_former;
         until("an attempt at the former primary", move || async move {
             let _ = tokio::time::timeout(Duration::from_millis(500), database.ping()).await;
             to_former.connections() > before

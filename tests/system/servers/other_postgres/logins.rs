@@ -25,7 +25,8 @@ pub(super) async fn many_callers_wait_for_one_login_at_a_slow_server(server: &Po
 
 pub(super) async fn many_callers_wait_only_once_for_a_silent_host(server: &Postgres) {
     let url = server.create_database();
-    let (first, second) = (Proxy::start(&url).await, Proxy::start(&url).await);
+    let first = Proxy::start(&url).await;
+    let second = Proxy::start(&url).await;
     let both = first.url().replace("/test", &format!(",127.0.0.1:{}/test", second.port()));
     // On a busy machine, the second host must not count as silent too.
     let (database, _) = Database::connect(&format!("{both}?connect_timeout=20"), None).await.unwrap();
