@@ -17,6 +17,8 @@ use crate::ftp_server::client_settings;
 enum Data {
     /// Sends this and closes.
     Sends(&'static str),
+    /// Sends the last reply together with the first one, and then the content.
+    RepliesFirst { reply: &'static str, content: &'static str },
     /// Never stops sending.
     Floods,
     /// Sends nothing.
@@ -87,19 +89,26 @@ async fn converse(stream: TcpStream, script: Script) -> Option<()> {
             }
             "MLSD" | "LIST" | "RETR" => {
                 let (mut data, _) = passive.take()?.accept().await.ok()?;
-                control.write_all(b"150 here it comes\r\n").await.ok()?;
+                let (early, late) = match script.data {
+                    Data::RepliesFirst { reply, .. } => (reply, ""),
+                    _ => ("", "226 done\r\n"),
+                };
+                control.write_all(format!("150 here it comes\r\n{early}").as_bytes()).await.ok()?;
                 match script.data {
-                    Data::Sends(text) => data.write_all(text.as_bytes()).await.ok()?,
+                    Data::Sends(content) | Data::RepliesFirst { content, .. } => {
+                        data.write_all(content.as_bytes()).await.ok()?;
+                    }
                     Data::Floods => while data.write_all(&[b'x'; 65536]).await.is_ok() {},
                     Data::Stalls => std::future::pending().await,
                 }
-                "226 done\r\n"
+                late
             }
             "NLST" if script.names.is_some() => {
                 let (mut data, _) = passive.take()?.accept().await.ok()?;
                 data.write_all(script.names?.as_bytes()).await.ok()?;
                 "150 here it comes\r\n226 done\r\n"
             }
+            "NOOP" => "200 idle\r\n",
             "CWD" if line.contains(".csv") => "550 no folder\r\n",
             "MDTM" => "213 20261123180500.123\r\n",
             "SIZE" => match script.size {
@@ -200,6 +209,33 @@ async fn a_file_that_is_smaller_than_announced_is_an_error() {
     let mut client = connect(Script { data: Data::Sends("hell"), ..HONEST }).await.unwrap();
     let error = client.download("/a", 100).await.unwrap_err();
     assert!(matches!(error, FtpError::Incomplete { expected: 5, actual: 4, .. }), "{error}");
+}
+
+#[tokio::test]
+async fn a_reply_before_the_listing_tells_whether_it_is_complete() {
+    for (reply, is_cut) in [("226 Output truncated to 1 matches\r\n", true), ("226 1 matches total\r\n", false)] {
+        let data = Data::RepliesFirst { reply, content: "type=file;size=5;modify=20261123180500; a\r\n" };
+        let mut client = connect(Script { data, ..HONEST }).await.unwrap();
+
+        // The second listing shows that no reply of the first is left over.
+        for _ in 0..2 {
+            let folder = client.read_folder("/", &|_| true).await.unwrap();
+            assert_eq!((folder.files.len(), folder.gap.is_some()), (1, is_cut), "{reply}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_refusal_before_the_end_of_the_data_keeps_its_code_and_the_connection() {
+    let data = Data::RepliesFirst { reply: "451 cannot read the disk\r\n", content: "he" };
+    let mut client = connect(Script { data, ..HONEST }).await.unwrap();
+
+    for _ in 0..2 {
+        let download = client.download("/a", 100).await;
+        assert!(matches!(download, Err(FtpError::Refused { code: 451, .. })), "{download:?}");
+        let listing = client.list("/").await;
+        assert!(matches!(listing, Err(FtpError::Refused { code: 451, .. })), "{listing:?}");
+    }
 }
 
 #[tokio::test]

@@ -181,7 +181,7 @@ impl FtpSession {
         }
 
         // vsftpd replies only after the client's `close_notify`. Other servers have closed the connection already.
-        let _ = time::timeout(timeout, data.shutdown()).await;
+        let _ = time::timeout(timeout, data.get_mut().shutdown()).await;
         // The text of the reply that ends the listing is needed, but suppaftp's `finish` reads one reply and drops its
         // text. So an extra NOOP is sent. Its call reads the reply to the listing, and `finish` then reads the reply to
         // NOOP.
@@ -200,6 +200,9 @@ impl FtpSession {
     }
 
     /// Reads a data connection to its end. Its content is called `what` in errors.
+    ///
+    /// The reply that ends the transfer stays unread. For that, only the socket of `get_mut` may be used: the stream
+    /// around it takes a reply that comes early, drops the text of a success, and makes a refusal an I/O error.
     async fn receive(
         &mut self,
         transfer: Transfer<'_>,
@@ -213,7 +216,7 @@ impl FtpSession {
             let mut content = Vec::new();
             let mut chunk = vec![0; CHUNK_SIZE];
             loop {
-                let read = async { data.read(&mut chunk).await.map_err(Suppaftp::Io) };
+                let read = async { data.get_mut().read(&mut chunk).await.map_err(Suppaftp::Io) };
                 let count = match within(timeout, step, read).await {
                     Ok(0) => return Ok(Received { content, is_abrupt: false }),
                     Err(FtpError::Connection { source, .. }) if source.kind() == io::ErrorKind::UnexpectedEof => {
