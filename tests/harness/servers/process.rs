@@ -2,13 +2,18 @@
 
 use std::{
     fs::{self, File},
+    io::Read as _,
     net::{SocketAddr, TcpStream},
     os::unix::process::CommandExt as _,
     path::PathBuf,
     process::{Child, Command, ExitStatus, Stdio},
+    thread,
 };
 
 use symphony_test_support::wait_until;
+
+/// Lines of each log that a failing test prints.
+const LAST_LINES: usize = 15;
 
 /// A running program, leader of its own process group, which is killed when this is dropped.
 #[derive(Debug)]
@@ -18,6 +23,8 @@ pub struct Process {
     log: PathBuf,
     /// Bytes that earlier processes have written to the log.
     log_start: usize,
+    /// The log, which stays readable if its folder is dropped before this.
+    open_log: File,
 }
 
 impl Process {
@@ -34,9 +41,10 @@ impl Process {
     pub fn start_with_errors_in(command: &mut Command, log: PathBuf) -> Self {
         let errors = File::options().create(true).append(true).open(&log).expect("a log file");
         let log_start = errors.metadata().expect("the size of the log").len() as usize;
+        let open_log = File::open(&log).expect("a readable log");
         let child = command.process_group(0).stdin(Stdio::null()).stderr(errors).spawn();
         let child = child.unwrap_or_else(|error| panic!("{command:?}: {error}"));
-        Self { guard: Guard::over(&child), child, log, log_start }
+        Self { guard: Guard::over(&child), child, log, log_start, open_log }
     }
 
     /// Waits until something listens on `address`.
@@ -85,10 +93,29 @@ impl Process {
     pub fn own_log(&self) -> String {
         self.log().split_off(self.log_start)
     }
+
+    /// Prints whether the program runs, and the end of its log.
+    fn print_state(&mut self) {
+        let state = match self.child.try_wait() {
+            Ok(Some(status)) => format!("has ended with {status}"),
+            _ => "still runs".to_owned(),
+        };
+
+        let mut bytes = Vec::new();
+        let _ = self.open_log.read_to_end(&mut bytes);
+        let log = String::from_utf8_lossy(&bytes);
+        let mut lines: Vec<_> = log.lines().rev().take(LAST_LINES).collect();
+        lines.reverse();
+        eprintln!("The program of {} {state}. Its log ends:\n{}", self.log.display(), lines.join("\n"));
+    }
 }
 
 impl Drop for Process {
     fn drop(&mut self) {
+        if thread::panicking() {
+            self.print_state();
+        }
+
         self.guard.end();
         // Kill the child directly too, so that the wait ends even if the shell has failed.
         let _ = self.child.kill();
