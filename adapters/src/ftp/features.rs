@@ -18,8 +18,7 @@ pub(super) struct Features {
 impl Features {
     /// Sends FEAT. A server that refuses it has no extensions.
     pub(super) async fn ask(stream: &mut AsyncRustlsFtpStream, timeout: Duration) -> Result<Self, FtpError> {
-        // suppaftp 12.2.1 reads only the usual form of this reply. It returns an unexpected reply whole, so no code is
-        // expected.
+        // suppaftp reads only the usual form of this reply. It returns an unexpected reply whole, so no code is expected.
         let reply = within(timeout, "FEAT", async {
             match stream.custom_command("FEAT", &[]).await {
                 Ok(reply) | Err(Suppaftp::UnexpectedResponse(reply)) => Ok(reply),

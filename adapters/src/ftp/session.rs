@@ -5,7 +5,7 @@ pub(crate) mod transfer;
 use std::{net::SocketAddr, time::Duration};
 
 use jiff::tz::Offset;
-use suppaftp::{FtpError as Suppaftp, Status, tokio::AsyncRustlsFtpStream, types::FileType};
+use suppaftp::{FtpError as Suppaftp, ProtocolError, Status, tokio::AsyncRustlsFtpStream, types::FileType};
 use tokio::net::TcpStream;
 use tracing::debug;
 
@@ -148,9 +148,16 @@ impl FtpSession {
         u64::try_from(size).map_err(|_| FtpError::Protocol("SIZE"))
     }
 
-    /// Asks for the modification time, in milliseconds since the Unix epoch. Returns none if the server refuses.
+    /// Asks for the modification time, in milliseconds since the Unix epoch. Returns none if the server refuses, or
+    /// names a time that does not exist.
     pub(super) async fn mdtm(&mut self, path: &str) -> Result<Option<i64>, FtpError> {
-        let modified = optional(within(self.timeout, "MDTM", self.stream.mdtm(path)).await)?;
+        let asked = within(self.timeout, "MDTM", async {
+            match self.stream.mdtm(path).await {
+                Err(Suppaftp::Protocol(ProtocolError::InvalidModificationTime)) => Ok(None),
+                modified => modified.map(Some),
+            }
+        });
+        let modified = optional(asked.await)?.flatten();
         Ok(modified.and_then(|time| Some(Offset::UTC.to_timestamp(time).ok()?.as_millisecond())))
     }
 

@@ -98,6 +98,9 @@ pub(super) fn code_and_message(response: &Response) -> (u32, String) {
 fn failure(step: &'static str, error: Suppaftp) -> FtpError {
     match error {
         Suppaftp::Io(source) => FtpError::Connection { step, source },
+        Suppaftp::SessionUnusable => {
+            FtpError::Connection { step, source: io::Error::new(io::ErrorKind::NotConnected, "the connection is lost") }
+        }
         Suppaftp::Tls(reason) => FtpError::Tls { step, reason: reason.to_string() },
         Suppaftp::UnexpectedResponse(response) => {
             let (code, message) = code_and_message(&response);

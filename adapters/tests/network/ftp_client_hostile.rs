@@ -33,6 +33,8 @@ struct Script {
     epsv: Option<&'static str>,
     /// Reply to SIZE. With `None`, the server never replies.
     size: Option<&'static str>,
+    /// Reply to MDTM.
+    mdtm: &'static str,
     data: Data,
     /// The listing of NLST, if the server has that command.
     names: Option<&'static str>,
@@ -43,6 +45,7 @@ const HONEST: Script = Script {
     features: "211-Features\r\n EPSV\r\n MLSD\r\n211 End\r\n",
     epsv: None,
     size: Some("213 5\r\n"),
+    mdtm: "213 20261123180500.123\r\n",
     data: Data::Sends("type=file;size=5;modify=20261123180500; a\r\n"),
     names: None,
 };
@@ -103,6 +106,13 @@ async fn converse(stream: TcpStream, script: Script) -> Option<()> {
                 }
                 late
             }
+            // The server ends in the middle of every upload.
+            "STOR" => {
+                let _data = passive.take()?.accept().await.ok()?;
+                control.write_all(b"150 go on\r\n").await.ok()?;
+                control.shutdown().await.ok()?;
+                std::future::pending().await
+            }
             "NLST" if script.names.is_some() => {
                 let (mut data, _) = passive.take()?.accept().await.ok()?;
                 data.write_all(script.names?.as_bytes()).await.ok()?;
@@ -110,7 +120,7 @@ async fn converse(stream: TcpStream, script: Script) -> Option<()> {
             }
             "NOOP" => "200 idle\r\n",
             "CWD" if line.contains(".csv") => "550 no folder\r\n",
-            "MDTM" => "213 20261123180500.123\r\n",
+            "MDTM" => script.mdtm,
             "SIZE" => match script.size {
                 Some(reply) => reply,
                 None => continue,
@@ -235,6 +245,22 @@ async fn a_refusal_before_the_end_of_the_data_keeps_its_code_and_the_connection(
         assert!(matches!(download, Err(FtpError::Refused { code: 451, .. })), "{download:?}");
         let listing = client.list("/").await;
         assert!(matches!(listing, Err(FtpError::Refused { code: 451, .. })), "{listing:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_server_that_ends_during_an_upload_is_a_lost_connection() {
+    let upload = connect(HONEST).await.unwrap().upload("/", "a", b"hello").await;
+    assert!(matches!(upload, Err(FtpError::Connection { .. })), "{upload:?}");
+}
+
+#[tokio::test]
+async fn a_file_with_an_impossible_time_has_that_of_the_listing() {
+    let data = Data::Sends("-rw-r--r-- 1 ftp ftp 5 Nov 23  2026 a\r\n");
+    for mdtm in ["213 00000000000000\r\n", "213 20161231235960\r\n"] {
+        let script = Script { features: "211-\r\n MDTM\r\n211 End\r\n", mdtm, data, ..HONEST };
+        let files = connect(script).await.unwrap().list("/").await.unwrap();
+        assert_eq!(files.iter().map(|file| file.modified_at_ms).collect::<Vec<_>>(), [1_795_392_000_000], "{mdtm}");
     }
 }
 
