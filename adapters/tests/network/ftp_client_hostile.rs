@@ -13,12 +13,14 @@ use tokio::{
 use crate::ftp_server::client_settings;
 
 /// The server's behaviour on a data connection.
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Clone, Copy, Debug)]
 enum Data {
     /// Sends this and closes.
     Sends(&'static str),
     /// Sends the last reply together with the first one, and then the content.
     RepliesFirst { reply: &'static str, content: &'static str },
+    /// Sends the content, and the last reply only after `noops` answers to NOOP.
+    RepliesLate { reply: &'static str, content: &'static str, noops: usize },
     /// Never stops sending.
     Floods,
     /// Sends nothing.
@@ -67,6 +69,7 @@ async fn converse(stream: TcpStream, script: Script) -> Option<()> {
         control.write_all(b"220 ready\r\n").await.ok()?;
     }
     let mut passive = None;
+    let mut replies_to_noop = Vec::new();
     loop {
         let mut line = String::new();
         if control.read_line(&mut line).await.ok()? == 0 {
@@ -94,12 +97,18 @@ async fn converse(stream: TcpStream, script: Script) -> Option<()> {
                 let (mut data, _) = passive.take()?.accept().await.ok()?;
                 let (early, late) = match script.data {
                     Data::RepliesFirst { reply, .. } => (reply, ""),
+                    Data::RepliesLate { .. } => ("", ""),
                     _ => ("", "226 done\r\n"),
                 };
                 control.write_all(format!("150 here it comes\r\n{early}").as_bytes()).await.ok()?;
                 match script.data {
                     Data::Sends(content) | Data::RepliesFirst { content, .. } => {
                         data.write_all(content.as_bytes()).await.ok()?;
+                    }
+                    Data::RepliesLate { reply, content, noops } => {
+                        data.write_all(content.as_bytes()).await.ok()?;
+                        replies_to_noop = vec!["200 busy\r\n".to_owned(); noops];
+                        replies_to_noop[0].push_str(reply);
                     }
                     Data::Floods => while data.write_all(&[b'x'; 65536]).await.is_ok() {},
                     Data::Stalls => std::future::pending().await,
@@ -118,7 +127,7 @@ async fn converse(stream: TcpStream, script: Script) -> Option<()> {
                 data.write_all(script.names?.as_bytes()).await.ok()?;
                 "150 here it comes\r\n226 done\r\n"
             }
-            "NOOP" => "200 idle\r\n",
+            "NOOP" => &replies_to_noop.pop().unwrap_or_else(|| "200 idle\r\n".to_owned()),
             "CWD" if line.contains(".csv") => "550 no folder\r\n",
             "MDTM" => script.mdtm,
             "SIZE" => match script.size {
@@ -222,17 +231,26 @@ async fn a_file_that_is_smaller_than_announced_is_an_error() {
 }
 
 #[tokio::test]
-async fn a_reply_before_the_listing_tells_whether_it_is_complete() {
+async fn an_early_or_late_reply_tells_whether_a_listing_is_complete() {
+    let content = "type=file;size=5;modify=20261123180500; a\r\n";
     for (reply, is_cut) in [("226 Output truncated to 1 matches\r\n", true), ("226 1 matches total\r\n", false)] {
-        let data = Data::RepliesFirst { reply, content: "type=file;size=5;modify=20261123180500; a\r\n" };
-        let mut client = connect(Script { data, ..HONEST }).await.unwrap();
+        let late = |noops| Data::RepliesLate { reply, content, noops };
+        for data in [Data::RepliesFirst { reply, content }, late(1), late(3)] {
+            let mut client = connect(Script { data, ..HONEST }).await.unwrap();
 
-        // The second listing shows that no reply of the first is left over.
-        for _ in 0..2 {
-            let folder = client.read_folder("/", &|_| true).await.unwrap();
-            assert_eq!((folder.files.len(), folder.gap.is_some()), (1, is_cut), "{reply}");
+            // The second listing shows that no reply of the first is left over.
+            for _ in 0..2 {
+                let folder = client.read_folder("/", &|_| true).await.unwrap();
+                assert_eq!((folder.files.len(), folder.gap.is_some()), (1, is_cut), "{data:?}");
+            }
         }
     }
+}
+
+#[tokio::test]
+async fn a_listing_without_its_last_reply_times_out() {
+    let data = Data::RepliesLate { reply: "", content: "", noops: 1 };
+    time_out_at("listing", Script { data, ..HONEST }, async |client| client.list("/").await).await;
 }
 
 #[tokio::test]
@@ -243,6 +261,17 @@ async fn a_refusal_before_the_end_of_the_data_keeps_its_code_and_the_connection(
     for _ in 0..2 {
         let download = client.download("/a", 100).await;
         assert!(matches!(download, Err(FtpError::Refused { code: 451, .. })), "{download:?}");
+        let listing = client.list("/").await;
+        assert!(matches!(listing, Err(FtpError::Refused { code: 451, .. })), "{listing:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_late_refusal_of_a_listing_keeps_its_code_and_the_connection() {
+    let data = Data::RepliesLate { reply: "451 cannot read the disk\r\n", content: "he", noops: 3 };
+    let mut client = connect(Script { data, ..HONEST }).await.unwrap();
+
+    for _ in 0..2 {
         let listing = client.list("/").await;
         assert!(matches!(listing, Err(FtpError::Refused { code: 451, .. })), "{listing:?}");
     }

@@ -12,8 +12,9 @@ use std::{
 };
 
 use suppaftp::{
-    FtpError as Suppaftp, Mode, Status,
+    FtpError as Suppaftp, FtpResult, Mode, Status,
     tokio::{AsyncRustlsFtpStream, AsyncRustlsStream, TransferStream},
+    types::Response,
 };
 use tokio::{
     fs,
@@ -33,6 +34,8 @@ use crate::ftp::{
 const CHUNK_SIZE: usize = 64 << 10;
 /// Longest transfer. A slow server could otherwise send single bytes for ever.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(15 * 60);
+/// Pause before the next NOOP, while a server has not yet ended a listing.
+const NOOP_PAUSE: Duration = Duration::from_millis(20);
 
 type DataStream = TransferStream<AsyncRustlsStream>;
 
@@ -182,21 +185,26 @@ impl FtpSession {
 
         // vsftpd replies only after the client's `close_notify`. Other servers have closed the connection already.
         let _ = time::timeout(timeout, data.get_mut().shutdown()).await;
-        // The text of the reply that ends the listing is needed, but suppaftp's `finish` reads one reply and drops its
-        // text. So an extra NOOP is sent. Its call reads the reply to the listing, and `finish` then reads the reply to
-        // NOOP.
-        let complete = [Status::ClosingDataConnection, Status::RequestedFileActionOk];
-        let first = match within(timeout, step, self.stream.custom_command("NOOP", &complete)).await {
+        let reply = match within(timeout, step, self.read_last_reply()).await {
             Err(error) if !error.keeps_connection() => return Err(error),
-            first => first,
+            reply => reply,
         };
-        let second = within(timeout, step, data.finish()).await;
-        if let Err(FtpError::Refused { code: 200, .. }) = first {
-            // The server has answered NOOP first.
-            return second.map(|()| (content, String::new()));
+        optional(within(timeout, step, data.finish()).await)?;
+        Ok((content, code_and_message(&reply?).1))
+    }
+
+    /// Reads the reply that ends a transfer, with its text. suppaftp's `finish` must read one reply, and drops its text.
+    /// So this sends a NOOP, and leaves the answer to `finish`. If a server answers NOOP first, it sends another.
+    async fn read_last_reply(&mut self) -> FtpResult<Response> {
+        let complete = [Status::ClosingDataConnection, Status::RequestedFileActionOk];
+        loop {
+            match self.stream.custom_command("NOOP", &complete).await {
+                Err(Suppaftp::UnexpectedResponse(answer)) if answer.status == Status::CommandOk => {
+                    time::sleep(NOOP_PAUSE).await;
+                }
+                reply => return reply,
+            }
         }
-        optional(second)?;
-        Ok((content, code_and_message(&first?).1))
     }
 
     /// Reads a data connection to its end. Its content is called `what` in errors.
