@@ -4,13 +4,13 @@
 //! at once if the row has another token. Triggers of the schema refuse every change of data in a transaction without the
 //! current token, so code that skips `Write::begin` cannot write either.
 
-use std::sync::Arc;
+use std::{pin::pin, sync::Arc, time::Duration};
 
 use futures_util::future::BoxFuture;
 use serde::Deserialize;
 use symphony_adapters::sql::DatabaseError;
 use symphony_model::records::{Leader, Token};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
     confirmed::{AddedChanges, ConfirmedChanges},
@@ -20,6 +20,9 @@ use crate::{
     query::session::{Parameters, Session},
     store::Store,
 };
+
+/// Time between two statements that show that the leader still runs. PostgreSQL ends a transaction after 5 s without one.
+const KEEP_ALIVE_EVERY: Duration = Duration::from_secs(1);
 
 /// A transaction with the current token. The promotion of a new leader waits until the transaction ends.
 pub struct Write {
@@ -86,6 +89,17 @@ impl Write {
             extension: store.extension.clone(),
             confirmed: store.confirmed.clone(),
         })
+    }
+
+    /// Waits for the work of another thread. The database would otherwise take a slow leader for a frozen one.
+    pub async fn wait_for<T>(&mut self, work: impl Future<Output = T>) -> Result<T, DatabaseError> {
+        let mut work = pin!(work);
+        loop {
+            if let Ok(result) = timeout(KEEP_ALIVE_EVERY, &mut work).await {
+                return Ok(result);
+            }
+            self.session.run("SELECT 1", &[]).await?;
+        }
     }
 
     /// Commits the transaction.

@@ -56,6 +56,7 @@ pub(crate) fn trials() -> Vec<Trial> {
         a_write_that_is_cut_off_leaves_nothing_and_lets_the_promotion_through,
         a_write_whose_caller_went_away_leaves_nothing,
         a_leader_that_pauses_in_a_write_does_not_block_promotion,
+        a_leader_that_computes_for_long_keeps_its_write,
         a_promotion_ends_the_write_of_a_frozen_leader_and_no_other_transaction,
         a_wrong_password_is_invalid_and_not_shown,
         a_table_cannot_be_emptied_without_a_token,
@@ -272,6 +273,15 @@ async fn a_leader_that_pauses_in_a_write_does_not_block_promotion(url: String) {
     assert!(matches!(error, DatabaseError::Unavailable(_)), "{error}");
     assert_eq!(new.counts().await.unwrap().items, 0);
     assert_fenced(old.store_items(&leader(1, 1).token, &[incoming(1)]).await, Some(&leader(2, 2)));
+}
+
+async fn a_leader_that_computes_for_long_keeps_its_write(url: String) {
+    let (database, token) = open_as_leader(&url).await;
+    let mut write = database.write(&token).await.unwrap();
+
+    write.wait_for(tokio::time::sleep(IDLE_TIME_MAX + Duration::from_secs(1))).await.unwrap();
+
+    write.commit().await.expect("the server has ended the transaction");
 }
 
 async fn a_wrong_password_is_invalid_and_not_shown(url: String) {

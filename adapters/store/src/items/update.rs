@@ -191,7 +191,8 @@ pub async fn save(write: &mut Write, update: Update<'_>) -> Result<(), DatabaseE
             new_changes.insert(write).await?;
         }
 
-        let batches = receiver.await.map_err(|_| DatabaseError::Unavailable("the items cannot be prepared".into()))?;
+        let batches = write.wait_for(receiver).await?;
+        let batches = batches.map_err(|_| DatabaseError::Unavailable("the items cannot be prepared".into()))?;
         batches?.write(write).await?;
 
         if !alerts.is_empty() {

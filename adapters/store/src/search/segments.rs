@@ -311,7 +311,7 @@ async fn insert(write: &mut Write, documents: Vec<Document>) -> Result<(), Datab
     let number: i64 = write.session.run(NEXT_NUMBER, &[]).await?.value()?.unwrap_or_default();
     write.session.run(INSERT, &[&number, &documents.len(), &write.term, &last.stored_at_ms, &last.id]).await?;
 
-    let parts = task::blocking(move || postings::build(number, &documents)).await;
+    let parts = write.wait_for(task::blocking(move || postings::build(number, &documents))).await?;
     let parts = parts.map_err(|error| DatabaseError::Unavailable(format!("the index cannot be built: {error}")))??;
     let mut contents = Vec::new();
     let mut rows = Vec::new();
