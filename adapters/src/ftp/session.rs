@@ -27,6 +27,8 @@ pub(super) struct FtpSession {
     pub(super) home: String,
     pub(super) has_mlsd: bool,
     pub(super) has_mdtm: bool,
+    /// A command that does nothing, and whose answer differs from the reply that ends a transfer.
+    idle_command: &'static str,
 }
 
 impl FtpSession {
@@ -51,10 +53,12 @@ impl FtpSession {
             optional(within(timeout, "OPTS", stream.opts("UTF8", Some("ON"))).await)?;
         }
         let home = optional(within(timeout, "PWD", stream.pwd()).await)?.unwrap_or_else(|| "/".to_owned());
+        // Some servers refuse NOOP, or answer it with 250.
+        let idle_command = optional(within(timeout, "NOOP", stream.noop()).await)?.map_or("PWD", |()| "NOOP");
 
         let (stream, passive) = Passive::install(stream, peer.is_ipv6() || has_epsv, timeout);
         debug!(address = settings.address, has_mlsd, has_mdtm, home, "logged in to FTP");
-        Ok(Self { stream, timeout, passive, is_local: peer.ip().is_loopback(), home, has_mlsd, has_mdtm })
+        Ok(Self { stream, timeout, passive, is_local: peer.ip().is_loopback(), home, has_mlsd, has_mdtm, idle_command })
     }
 
     pub(super) async fn upload(&mut self, folder: &str, name: &str, content: Content<'_>) -> Result<String, FtpError> {

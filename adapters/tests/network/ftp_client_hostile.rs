@@ -19,8 +19,8 @@ enum Data {
     Sends(&'static str),
     /// Sends the last reply together with the first one, and then the content.
     RepliesFirst { reply: &'static str, content: &'static str },
-    /// Sends the content, and the last reply only after `noops` answers to NOOP.
-    RepliesLate { reply: &'static str, content: &'static str, noops: usize },
+    /// Sends the content, and the last reply only after `answers` to NOOP or PWD.
+    RepliesLate { reply: &'static str, content: &'static str, answers: usize },
     /// Never stops sending.
     Floods,
     /// Sends nothing.
@@ -35,6 +35,8 @@ struct Script {
     epsv: Option<&'static str>,
     /// Reply to SIZE. With `None`, the server never replies.
     size: Option<&'static str>,
+    /// Reply to NOOP.
+    noop: &'static str,
     /// Reply to MDTM.
     mdtm: &'static str,
     data: Data,
@@ -47,6 +49,7 @@ const HONEST: Script = Script {
     features: "211-Features\r\n EPSV\r\n MLSD\r\n211 End\r\n",
     epsv: None,
     size: Some("213 5\r\n"),
+    noop: "200 idle\r\n",
     mdtm: "213 20261123180500.123\r\n",
     data: Data::Sends("type=file;size=5;modify=20261123180500; a\r\n"),
     names: None,
@@ -69,7 +72,8 @@ async fn converse(stream: TcpStream, script: Script) -> Option<()> {
         control.write_all(b"220 ready\r\n").await.ok()?;
     }
     let mut passive = None;
-    let mut replies_to_noop = Vec::new();
+    // What follows each of the next answers to NOOP or PWD, from the last to the first.
+    let mut after_answers = Vec::new();
     loop {
         let mut line = String::new();
         if control.read_line(&mut line).await.ok()? == 0 {
@@ -79,7 +83,7 @@ async fn converse(stream: TcpStream, script: Script) -> Option<()> {
             "USER" => "331 password\r\n",
             "PASS" => "230 welcome\r\n",
             "FEAT" => script.features,
-            "PWD" => "257 \"/\"\r\n",
+            "PWD" => &format!("257 \"/\"\r\n{}", after_answers.pop().unwrap_or_default()),
             "EPSV" if script.epsv.is_some() => script.epsv?,
             "EPSV" | "PASV" => {
                 let listener = TcpListener::bind("127.0.0.1:0").await.ok()?;
@@ -105,10 +109,10 @@ async fn converse(stream: TcpStream, script: Script) -> Option<()> {
                     Data::Sends(content) | Data::RepliesFirst { content, .. } => {
                         data.write_all(content.as_bytes()).await.ok()?;
                     }
-                    Data::RepliesLate { reply, content, noops } => {
+                    Data::RepliesLate { reply, content, answers } => {
                         data.write_all(content.as_bytes()).await.ok()?;
-                        replies_to_noop = vec!["200 busy\r\n".to_owned(); noops];
-                        replies_to_noop[0].push_str(reply);
+                        after_answers = vec![""; answers];
+                        after_answers[0] = reply;
                     }
                     Data::Floods => while data.write_all(&[b'x'; 65536]).await.is_ok() {},
                     Data::Stalls => std::future::pending().await,
@@ -127,7 +131,7 @@ async fn converse(stream: TcpStream, script: Script) -> Option<()> {
                 data.write_all(script.names?.as_bytes()).await.ok()?;
                 "150 here it comes\r\n226 done\r\n"
             }
-            "NOOP" => &replies_to_noop.pop().unwrap_or_else(|| "200 idle\r\n".to_owned()),
+            "NOOP" => &format!("{}{}", script.noop, after_answers.pop().unwrap_or_default()),
             "CWD" if line.contains(".csv") => "550 no folder\r\n",
             "MDTM" => script.mdtm,
             "SIZE" => match script.size {
@@ -233,15 +237,23 @@ async fn a_file_that_is_smaller_than_announced_is_an_error() {
 #[tokio::test]
 async fn an_early_or_late_reply_tells_whether_a_listing_is_complete() {
     let content = "type=file;size=5;modify=20261123180500; a\r\n";
-    for (reply, is_cut) in [("226 Output truncated to 1 matches\r\n", true), ("226 1 matches total\r\n", false)] {
-        let late = |noops| Data::RepliesLate { reply, content, noops };
-        for data in [Data::RepliesFirst { reply, content }, late(1), late(3)] {
-            let mut client = connect(Script { data, ..HONEST }).await.unwrap();
+    let replies = [
+        ("226 Output truncated to 1 matches\r\n", true),
+        ("250 Output truncated to 1 matches\r\n", true),
+        ("226 1 matches total\r\n", false),
+        ("250 1 matches total\r\n", false),
+    ];
+    for noop in ["200 idle\r\n", "250 idle\r\n", "502 unknown\r\n"] {
+        for (reply, is_cut) in replies {
+            let late = |answers| Data::RepliesLate { reply, content, answers };
+            for data in [Data::RepliesFirst { reply, content }, late(1), late(3)] {
+                let mut client = connect(Script { noop, data, ..HONEST }).await.unwrap();
 
-            // The second listing shows that no reply of the first is left over.
-            for _ in 0..2 {
-                let folder = client.read_folder("/", &|_| true).await.unwrap();
-                assert_eq!((folder.files.len(), folder.gap.is_some()), (1, is_cut), "{data:?}");
+                // The second listing shows that no reply of the first is left over.
+                for _ in 0..2 {
+                    let folder = client.read_folder("/", &|_| true).await.unwrap();
+                    assert_eq!((folder.files.len(), folder.gap.is_some()), (1, is_cut), "{noop:?}, {data:?}");
+                }
             }
         }
     }
@@ -249,7 +261,7 @@ async fn an_early_or_late_reply_tells_whether_a_listing_is_complete() {
 
 #[tokio::test]
 async fn a_listing_without_its_last_reply_times_out() {
-    let data = Data::RepliesLate { reply: "", content: "", noops: 1 };
+    let data = Data::RepliesLate { reply: "", content: "", answers: 1 };
     time_out_at("listing", Script { data, ..HONEST }, async |client| client.list("/").await).await;
 }
 
@@ -268,7 +280,7 @@ async fn a_refusal_before_the_end_of_the_data_keeps_its_code_and_the_connection(
 
 #[tokio::test]
 async fn a_late_refusal_of_a_listing_keeps_its_code_and_the_connection() {
-    let data = Data::RepliesLate { reply: "451 cannot read the disk\r\n", content: "he", noops: 3 };
+    let data = Data::RepliesLate { reply: "451 cannot read the disk\r\n", content: "he", answers: 3 };
     let mut client = connect(Script { data, ..HONEST }).await.unwrap();
 
     for _ in 0..2 {

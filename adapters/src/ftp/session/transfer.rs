@@ -34,8 +34,8 @@ use crate::ftp::{
 const CHUNK_SIZE: usize = 64 << 10;
 /// Longest transfer. A slow server could otherwise send single bytes for ever.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(15 * 60);
-/// Pause before the next NOOP, while a server has not yet ended a listing.
-const NOOP_PAUSE: Duration = Duration::from_millis(20);
+/// Pause before the next idle command, while a server has not yet ended a listing.
+const IDLE_PAUSE: Duration = Duration::from_millis(20);
 
 type DataStream = TransferStream<AsyncRustlsStream>;
 
@@ -194,13 +194,14 @@ impl FtpSession {
     }
 
     /// Reads the reply that ends a transfer, with its text. suppaftp's `finish` must read one reply, and drops its text.
-    /// So this sends a NOOP, and leaves the answer to `finish`. If a server answers NOOP first, it sends another.
+    /// So this sends the idle command, and leaves the answer to `finish`. If a server answers that first, it sends another.
     async fn read_last_reply(&mut self) -> FtpResult<Response> {
         let complete = [Status::ClosingDataConnection, Status::RequestedFileActionOk];
+        let idle = [Status::CommandOk, Status::PathCreated];
         loop {
-            match self.stream.custom_command("NOOP", &complete).await {
-                Err(Suppaftp::UnexpectedResponse(answer)) if answer.status == Status::CommandOk => {
-                    time::sleep(NOOP_PAUSE).await;
+            match self.stream.custom_command(self.idle_command, &complete).await {
+                Err(Suppaftp::UnexpectedResponse(answer)) if idle.contains(&answer.status) => {
+                    time::sleep(IDLE_PAUSE).await;
                 }
                 reply => return reply,
             }
