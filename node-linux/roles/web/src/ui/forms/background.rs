@@ -75,7 +75,8 @@ pub struct Jobs {
 struct Job {
     began: Instant,
     progress: ProgressSender,
-    result: Option<Response<Bytes>>,
+    /// The response, with the time at which the work has ended.
+    result: Option<(Instant, Response<Bytes>)>,
     _cancel_on_drop: DropGuard,
 }
 
@@ -120,14 +121,14 @@ impl Jobs {
         Redirect::to(&list::url(&path, [("back", back)])).into_response()
     }
 
-    /// Adds a job, if need be in the place of the oldest that has ended. Returns its id.
+    /// Adds a job, if need be in the place of the one that has ended first. Returns its id.
     fn insert(&self, job: Job) -> Result<String, Problem> {
         let unavailable = |detail: &str| Problem::new(StatusCode::SERVICE_UNAVAILABLE).with_detail(detail);
         let id = random_secret(TOKEN_SIZE).map_err(|error| unavailable(&error.to_string()))?;
         let mut jobs = self.lock();
         if jobs.len() >= PREVIEW_JOBS_MAX {
-            let ended = jobs.iter().filter(|(_, job)| job.result.is_some());
-            let oldest = ended.min_by_key(|(_, job)| job.began).map(|(id, _)| id.clone());
+            let ended = jobs.iter().filter_map(|(id, job)| Some((job.result.as_ref()?.0, id)));
+            let oldest = ended.min().map(|(_, id)| id.clone());
             let busy =
                 || unavailable(&format!("{PREVIEW_JOBS_MAX} pages are being read already; try again in a minute"));
             jobs.remove(&oldest.ok_or_else(busy)?);
@@ -139,7 +140,8 @@ impl Jobs {
     async fn finish(self, id: String, work: BoxFuture<'static, Response>) {
         let (head, body) = work.await.into_parts();
         if let Ok(body) = to_bytes(body, RESULT_SIZE_MAX).await {
-            self.lock().entry(id.clone()).and_modify(|job| job.result = Some(Response::from_parts(head, body)));
+            let result = (Instant::now(), Response::from_parts(head, body));
+            self.lock().entry(id.clone()).and_modify(|job| job.result = Some(result));
             sleep(RESULT_LIFETIME).await;
         }
         self.lock().remove(&id);
@@ -162,7 +164,7 @@ pub(crate) async fn page(
         return response;
     }
     let progress = match jobs.lock().get(&id) {
-        Some(Job { result: Some(result), .. }) => return result.clone().map(Body::from),
+        Some(Job { result: Some((_, result)), .. }) => return result.clone().map(Body::from),
         job => job.map(|job| describe(*job.progress.borrow(), job.began.elapsed())),
     };
     let Some(progress) = progress else { return lost(&operator, own_page(back.as_deref())).await.into_response() };
@@ -231,4 +233,34 @@ async fn lost(operator: &Operator, back: &str) -> Page {
         p { a.button href=(back) { "Begin again" } }
     };
     operator.page(Section::Start, "The reading has ended", main, Some(&problem)).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns a job that begins and ends after these seconds.
+    fn job(begin_s: u64, end_s: Option<u64>) -> Job {
+        let after = |seconds| Instant::now() + Duration::from_secs(seconds);
+        Job {
+            began: after(begin_s),
+            progress: ProgressSender::default(),
+            result: end_s.map(|end_s| (after(end_s), Response::default())),
+            _cancel_on_drop: CancellationToken::new().drop_guard(),
+        }
+    }
+
+    #[test]
+    fn a_new_job_replaces_the_result_that_was_ready_first_and_no_running_job() {
+        let jobs = Jobs::new(&CancellationToken::new());
+        let long = jobs.insert(job(0, Some(9000))).unwrap();
+        let short = jobs.insert(job(1000, Some(2000))).unwrap();
+        for _ in 2..=PREVIEW_JOBS_MAX {
+            jobs.insert(job(3000, None)).unwrap();
+        }
+        assert_eq!([long, short].map(|id| jobs.lock().contains_key(&id)), [true, false]);
+
+        jobs.insert(job(3000, None)).unwrap();
+        jobs.insert(job(3000, None)).unwrap_err();
+    }
 }
