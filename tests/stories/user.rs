@@ -15,8 +15,8 @@ use crate::{Outcome, page::Price};
 
 const PASSWORD: &str = "a long password";
 
-/// Forms that are on their way at once. Many stories share the user, and the program keeps only eight slow readings.
-const FORMS_AT_ONCE: usize = 4;
+/// The browser's requests that are on their way at once. Many stories share the user, and the program keeps only eight slow readings.
+const REQUESTS_AT_ONCE: usize = 4;
 
 pub(crate) struct User {
     base_url: String,
@@ -25,7 +25,7 @@ pub(crate) struct User {
     api: Visitor,
     cookie: String,
     csrf: String,
-    forms: Semaphore,
+    requests: Semaphore,
 }
 
 /// A form with the values that a browser would send.
@@ -45,7 +45,7 @@ impl User {
             api: Visitor::bearing(token),
             cookie: String::new(),
             csrf: String::new(),
-            forms: Semaphore::new(FORMS_AT_ONCE),
+            requests: Semaphore::new(REQUESTS_AT_ONCE),
         }
     }
 
@@ -106,33 +106,37 @@ impl User {
 
     /// Opens a page, and returns its form with this control.
     pub(crate) async fn open(&self, path: &str, control: &str) -> Outcome<Form> {
-        Form::parse(&send_patiently(self.page(path)).await?.text().await?, control)
+        Form::parse(&self.browse(|| self.page(path)).await?.text().await?, control)
     }
 
     pub(crate) async fn submit(&self, form: Form) -> Outcome<Response> {
-        let _turn = self.forms.acquire().await?;
-        patiently(|| self.submit_once(&form)).await
+        let body = form_urlencoded::Serializer::new(String::new()).extend_pairs(&form.values).finish();
+        self.browse(|| {
+            let request = self.browser.client().post(format!("{}{}", self.base_url, form.action)).timeout(PATIENCE);
+            let request = request.header(header::CONTENT_TYPE, "application/x-www-form-urlencoded");
+            request.header(header::COOKIE, &self.cookie).body(body.clone())
+        })
+        .await
     }
 
-    async fn submit_once(&self, form: &Form) -> Outcome<Response> {
-        let body = form_urlencoded::Serializer::new(String::new()).extend_pairs(&form.values).finish();
-        let request = self.browser.client().post(format!("{}{}", self.base_url, form.action)).timeout(PATIENCE);
-        let request = request.header(header::CONTENT_TYPE, "application/x-www-form-urlencoded");
-        let response = request.header(header::COOKIE, &self.cookie).body(body).send().await?;
-
-        // On a busy machine, the program reads a pasted page in the background.
-        let location = response.headers().get(header::LOCATION).and_then(|location| location.to_str().ok());
-        match location.filter(|path| path.starts_with("/app/add/reading/")) {
-            Some(path) => self.wait_for_reading(path).await,
-            None => Ok(response),
-        }
+    /// Sends a request of the browser. On a busy machine, the program reads a shop's page in the background.
+    async fn browse(&self, request: impl Fn() -> RequestBuilder) -> Outcome<Response> {
+        let _turn = self.requests.acquire().await?;
+        patiently(|| async {
+            let response = request().send().await?;
+            let location = response.headers().get(header::LOCATION).and_then(|location| location.to_str().ok());
+            match location.filter(|path| path.starts_with("/app/add/reading/")) {
+                Some(path) => self.wait_for_reading(path).await,
+                None => Ok(response),
+            }
+        })
+        .await
     }
 
     /// Reloads the page about a reading until it shows the result.
     async fn wait_for_reading(&self, path: &str) -> Outcome<Response> {
-        let is_reading =
-            async || -> Outcome<bool> { Ok(self.page(path).send().await?.text().await?.contains("<progress")) };
-        until("the end of the reading", async || (!is_reading().await.unwrap_or(false)).then_some(())).await;
+        let has_ended = async || Some(!self.page(path).send().await.ok()?.text().await.ok()?.contains("<progress"));
+        until("the end of the reading", async || has_ended().await == Some(true)).await;
         Ok(self.page(path).send().await?)
     }
 
@@ -185,6 +189,32 @@ impl Form {
         self.values.retain(|(other, _)| other != name);
         self
     }
+}
+
+/// Returns the name of the product that the form for adding has led to.
+///
+/// If a busy program has saved the product but missed its own answer, the user sends the form again. The program may
+/// then only report that it has the product.
+pub(crate) async fn product_name(response: Response) -> Outcome<String> {
+    let base = response.url().clone();
+    let location = response.headers().get(header::LOCATION).cloned();
+    let page = response.text().await?;
+    let link = match &location {
+        Some(location) => location.to_str()?.to_owned(),
+        None => reported_product(&page).ok_or_else(|| format!("the form leads to no product: {}", complaint(&page)))?,
+    };
+    Ok(base.join(&link)?.path().rsplit('/').next().unwrap().to_owned())
+}
+
+/// Returns the link to the product that a report has left out as known, or else its name.
+fn reported_product(page: &str) -> Option<String> {
+    let html = Html::parse_document(page);
+    let reason = *select(html.root_element(), "#left-out p").first()?;
+    if let Some(link) = select(reason, "a").first() {
+        return link.attr("href").map(str::to_owned);
+    }
+    let text: String = reason.text().collect();
+    Some(text.strip_prefix("The site ")?.strip_suffix(" tracks it already.")?.to_owned())
 }
 
 async fn send_patiently(request: RequestBuilder) -> Outcome<Response> {
