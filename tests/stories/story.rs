@@ -2,7 +2,7 @@
 
 use std::{collections::btree_map::Entry, fmt};
 
-use reqwest::Response;
+use reqwest::{Response, header};
 
 use crate::{
     Outcome, SEEDS_PER_MACHINE,
@@ -13,7 +13,7 @@ use crate::{
     series::Wishes,
     shop::Shop,
     step::{Author, Edit, SHOP_OF, Step},
-    user::{Form, product_name},
+    user::Form,
     watchlist,
 };
 
@@ -205,7 +205,7 @@ impl Story {
         }
         // With this interval, only a step causes a check.
         let form = form.with("every", "7days").with("scope", "product").with("action", "save");
-        let name = product_name(machine.user.submit(form).await?).await?;
+        let name = product_name(&machine.user.submit(form).await?)?;
 
         if let Entry::Vacant(entry) = self.oracle.products.entry(product) {
             let title = page.title().to_owned();
@@ -266,7 +266,7 @@ impl Story {
             let form = Form::parse(&response.text().await?, "below")?;
             response = machine.user.submit(form.with("action", "save")).await?;
         }
-        self.expect_name(product, &product_name(response).await?)
+        self.expect_name(product, &product_name(&response)?)
     }
 
     async fn pick(&mut self, machine: &Machine, product: usize) -> Outcome {
@@ -378,6 +378,13 @@ impl fmt::Display for Story {
 
 fn products_of(shop: usize) -> Vec<usize> {
     (0..SHOP_OF.len()).filter(|product| SHOP_OF[*product] == shop).collect()
+}
+
+/// Returns the name of the product to whose page a response leads.
+fn product_name(response: &Response) -> Outcome<String> {
+    let location = response.headers().get(header::LOCATION).ok_or("the form leads to no product")?;
+    let url = response.url().join(location.to_str()?)?;
+    Ok(url.path().rsplit('/').next().unwrap().to_owned())
 }
 
 /// Describes a page for the log.

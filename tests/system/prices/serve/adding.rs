@@ -23,6 +23,7 @@ pub(super) fn trials() -> Vec<Trial> {
         trial("serve::adding_offers_no_way_round_a_robot_check", &[], || block_on(robot_check())),
         trial("serve::adding_follows_the_chosen_variant_or_says_that_it_is_gone", &[], || block_on(variant())),
         trial("serve::adding_a_shared_link_survives_the_login_and_fetches_nothing", &[], || block_on(shared())),
+        trial("serve::adding_by_a_double_click_leads_to_the_product", &[], || block_on(double_click())),
     ]
 }
 
@@ -90,6 +91,17 @@ async fn shared() {
     assert!(user.shop.lock().requests.is_empty());
 }
 
+async fn double_click() {
+    let user = User::new(RUG).await;
+    let click = || user.add(URL, "action=save&scope=product");
+
+    let (first, second) = tokio::join!(click(), click());
+
+    let pages = tokio::join!(user.destination(first), user.destination(second));
+    assert!(pages.0.starts_with("/app/products/") && pages.0 == pages.1, "{pages:?}");
+    assert_eq!(user.serve.get("/v1/sites").await["rows"].as_array().unwrap().len(), 1);
+}
+
 /// Somebody who is logged in, and a shop with one page.
 struct User {
     serve: Serve,
@@ -136,6 +148,16 @@ impl User {
             (!page.contains("http-equiv=\"refresh\"")).then_some(page)
         })
         .await
+    }
+
+    /// Returns the path to which a form leads, also if it goes on in the background.
+    async fn destination(&self, response: Response) -> String {
+        let mut target = location(&response).to_owned();
+        if target.starts_with("/app/add/reading/") {
+            self.result(response).await;
+            target = location(&self.get(&target).await).to_owned();
+        }
+        target.split('?').next().unwrap().to_owned()
     }
 }
 

@@ -34,6 +34,7 @@ use symphony_web::{
     WebState,
     api::{authority, failure, files::UPLOADS, uploads},
 };
+use tokio::sync::Mutex;
 use url::Url;
 
 use self::names::SiteNames;
@@ -182,6 +183,10 @@ async fn import_file(
 }
 
 async fn add(web: &WebState, wanted: Vec<WantedSite>, mut left_out: Vec<Omission>) -> Result<ImportReport, Problem> {
+    // An import chooses free names, and takes them in later transactions.
+    static IMPORTING: Mutex<()> = Mutex::const_new(());
+    let _turn = IMPORTING.lock().await;
+
     let fence = authority::leading(&web.leadership.current())?;
     if wanted.len() > IMPORTED_MAX {
         let detail = format!("there are {} addresses; import up to {IMPORTED_MAX} at a time", wanted.len());

@@ -164,6 +164,14 @@ async fn save(operator: &Operator, sites: Vec<WantedSite>) -> Result<Response, P
         ([name], []) if are_products => Ok(Done::Added.redirect(&product_page(name))),
         ([name], []) => Ok(Redirect::to(&site::url(name)).into_response()),
         ([], [only]) if only.tracked_by.is_none() => Err(Mistake::from_text(only.key.as_deref(), &only.reason).into()),
+        // For example, the form was sent twice.
+        ([], [only])
+            if are_products
+                && let Some(name) = &only.tracked_by
+                && let Some(page) = known::by_name(&operator.console.web, name).await? =>
+        {
+            Ok(Done::Known.redirect(&page))
+        }
         _ => Ok(import::report(operator, &report).await.into_response()),
     }
 }

@@ -64,10 +64,10 @@ pub(super) async fn respond(previewer: Previewer, data: FormData, url: Url) -> R
         Ok(reading) => reading,
         Err(problem) => return first_step(operator, &data, Some(&problem)).await.into_response(),
     };
-    if let Some(item) = reading.product.items.first()
-        && let Some(page) = known::by_preview(&operator.console.web, item).await
-    {
-        return Done::Known.redirect(&page);
+    match known::by_preview(&operator.console.web, &reading.product).await {
+        Ok(None) => {}
+        Ok(Some(page)) => return Done::Known.redirect(&page),
+        Err(problem) => refusal = refusal.or(Some(problem)),
     }
     let main = review(operator, data, &url, &reading, refusal.as_ref()).await;
     Page { shows_pictures: true, ..operator.page(Section::Start, "Add a product", main, refusal.as_ref()).await }
