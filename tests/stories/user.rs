@@ -191,32 +191,6 @@ impl Form {
     }
 }
 
-/// Returns the name of the product that the form for adding has led to.
-///
-/// If a busy program has saved the product but missed its own answer, the user sends the form again. The program may
-/// then only report that it has the product.
-pub(crate) async fn product_name(response: Response) -> Outcome<String> {
-    let base = response.url().clone();
-    let location = response.headers().get(header::LOCATION).cloned();
-    let page = response.text().await?;
-    let link = match &location {
-        Some(location) => location.to_str()?.to_owned(),
-        None => reported_product(&page).ok_or_else(|| format!("the form leads to no product: {}", complaint(&page)))?,
-    };
-    Ok(base.join(&link)?.path().rsplit('/').next().unwrap().to_owned())
-}
-
-/// Returns the link to the product that a report has left out as known, or else its name.
-fn reported_product(page: &str) -> Option<String> {
-    let html = Html::parse_document(page);
-    let reason = *select(html.root_element(), "#left-out p").first()?;
-    if let Some(link) = select(reason, "a").first() {
-        return link.attr("href").map(str::to_owned);
-    }
-    let text: String = reason.text().collect();
-    Some(text.strip_prefix("The site ")?.strip_suffix(" tracks it already.")?.to_owned())
-}
-
 async fn send_patiently(request: RequestBuilder) -> Outcome<Response> {
     patiently(|| {
         let sending = request.try_clone().expect("the body is no stream").send();
