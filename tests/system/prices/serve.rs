@@ -5,6 +5,7 @@ mod adding;
 mod backup;
 mod clock;
 mod data;
+mod dropped_requests;
 mod mail;
 mod ownership;
 mod problems;
@@ -38,6 +39,7 @@ pub(crate) fn trials() -> Vec<Trial> {
         backup::trials(),
         clock::trials(),
         data::trials(),
+        dropped_requests::trials(),
         mail::trials(),
         ownership::trials(),
         problems::trials(),

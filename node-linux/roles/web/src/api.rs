@@ -5,6 +5,7 @@
 
 pub mod authority;
 pub(crate) mod channels;
+mod completion;
 pub mod definitions;
 mod erasures;
 pub mod failure;
@@ -61,10 +62,14 @@ pub(crate) fn router(web: &WebState) -> Router<WebState> {
     let mut public = document.into_router().merge(probes);
     let mut private = Router::new();
     for group in groups(&*web.application) {
+        let mut router = group.routes.into_router();
+        if !group.is_cancellable {
+            router = router.layer(middleware::from_fn(completion::finish_changes));
+        }
         if group.is_private {
-            private = private.merge(group.routes.into_router());
+            private = private.merge(router);
         } else {
-            public = public.merge(group.routes.into_router());
+            public = public.merge(router);
         }
     }
     http::require_token_to_change(public, web.bearer.clone()).merge(http::require_token(private, web.bearer.clone()))
@@ -89,35 +94,37 @@ pub fn leader_api(application: &dyn Application) -> LeaderApi {
 
 /// Returns all routes, in the order of the OpenAPI document.
 fn groups(application: &dyn Application) -> Vec<Group> {
-    let configuration = uploads::routes()
-        .also_document(managers::preview_routes().into_operations())
-        .merge(previews::routes())
-        .merge(settings::routes())
-        .merge(channels::routes())
-        .map_operations(|operation| operation.fails(421, "This node does not lead."));
+    let configuration = |routes: Routes<WebState>| {
+        let routes = routes.map_operations(|operation| operation.fails(421, "This node does not lead."));
+        Group::new("Imports, previews and settings", routes).private().forwarded()
+    };
+    let previews = Routes::new().also_document(managers::preview_routes().into_operations()).merge(previews::routes());
     let this_node =
         Routes::new().also_document(election::probes::operations()).also_document(election::api::operations());
 
     let first = [
         // Managers answer the reads of items and changes themselves.
         Group::new("Items", symphony_routes::items::routes()),
-        Group::new("Items", items::routes().merge(item_removal::routes())).forwarded(),
+        Group::new("Items", items::routes()).forwarded().cancellable(),
+        Group::new("Items", item_removal::routes()).forwarded(),
         Group::new("Items", erasures::routes()).private().forwarded(),
         Group::new("Changes", symphony_routes::changes::routes()),
-        Group::new("Changes", runs::routes()).forwarded(),
+        Group::new("Changes", runs::routes()).forwarded().cancellable(),
     ];
     let others = [
         Group::new("Sites, feeds and rules", definitions::routes()).forwarded(),
-        Group::new("Imports, previews and settings", configuration).private().forwarded(),
+        configuration(uploads::routes()),
+        configuration(previews).cancellable(),
+        configuration(settings::routes().merge(channels::routes())),
         Group::new("Watches and held lists", held_lists::routes()).private().forwarded(),
-        Group::new("Scrapers", work::routes()),
-        Group::new("Replicas", replicas::check_in_routes()),
+        Group::new("Scrapers", work::routes()).cancellable(),
+        Group::new("Replicas", replicas::check_in_routes()).cancellable(),
         Group::new("Replicas", replicas::routes()).forwarded(),
-        Group::new("Files", files::routes()).forwarded(),
+        Group::new("Files", files::routes()).forwarded().cancellable(),
         Group::new("Cluster", Routes::new().also_document(operate::operations())),
         Group::new("Members", Routes::new().also_document(election::members::operations())),
         Group::new("This node", status::routes()).forwarded(),
-        Group::new("This node", this_node.merge(fault_mails::routes())),
+        Group::new("This node", this_node.merge(fault_mails::routes())).cancellable(),
     ];
 
     // The application's own headings follow the changes. Under a shared heading, its routes come first.
@@ -137,12 +144,13 @@ pub struct Group {
     routes: Routes<WebState>,
     is_private: bool,
     is_forwarded: bool,
+    is_cancellable: bool,
 }
 
 impl Group {
     /// Returns a group in which only changes need the API token.
     pub fn new(name: &'static str, routes: Routes<WebState>) -> Self {
-        Self { name, routes, is_private: false, is_forwarded: false }
+        Self { name, routes, is_private: false, is_forwarded: false, is_cancellable: false }
     }
 
     /// Requires the API token for reads, too.
@@ -155,6 +163,12 @@ impl Group {
     #[must_use]
     pub fn forwarded(self) -> Self {
         Self { is_forwarded: true, ..self }
+    }
+
+    /// Ends a request when its client goes away. That suits previews, which store nothing, and the pipeline's requests,
+    /// whose senders repeat them: under load, their abandoned attempts must not pile up.
+    fn cancellable(self) -> Self {
+        Self { is_cancellable: true, ..self }
     }
 
     fn into_tag(self) -> Tag {

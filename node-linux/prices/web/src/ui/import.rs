@@ -31,11 +31,11 @@ pub(crate) async fn page(operator: Operator) -> Page {
 }
 
 /// `POST /app/import`.
-pub(crate) async fn submit(SubmittedFile { operator, data, file, permit: _permit }: SubmittedFile) -> Page {
+pub(crate) async fn submit(SubmittedFile { operator, data, file }: SubmittedFile) -> Page {
     let imported = async {
         let file = file?.ok_or_else(|| Problem::unprocessable("choose a file"))?;
         let query = INPUTS.iter().filter_map(|input| Some((input.key, data.filled(input.key)?)));
-        operator.upload(&list::url("/v1/imports/file", query.chain([("per_product", "true")])), file.content).await
+        operator.upload(&list::url("/v1/imports/file", query.chain([("per_product", "true")])), file).await
     };
     match imported.await {
         Ok(imported) => report(&operator, &imported).await,

@@ -14,7 +14,10 @@ use axum::{
 };
 use maud::Markup;
 use serde::{Serialize, de::DeserializeOwned};
-use symphony_adapters::http::{BodyLimit, Problem};
+use symphony_adapters::{
+    http::{BodyLimit, Problem},
+    task,
+};
 use symphony_config::Mistake;
 use symphony_model::{
     definition::{DefinitionView, Kind, SettingsRequest},
@@ -85,15 +88,14 @@ pub struct SubmittedFile {
     pub data: FormData,
     /// None if no file was chosen.
     pub file: Result<Option<ChosenFile>, Problem>,
-    /// Keep it until the content is dropped.
-    pub permit: Option<SemaphorePermit<'static>>,
 }
 
 /// The file of a form.
 pub struct ChosenFile {
     pub(crate) name: String,
-    /// The bytes of the file.
-    pub content: Bytes,
+    content: Bytes,
+    /// A permit of [`FILES`], which stays with the content.
+    permit: Option<SemaphorePermit<'static>>,
 }
 
 impl FromRequestParts<Console> for Operator {
@@ -157,12 +159,13 @@ impl FromRequest<Console> for SubmittedFile {
                     file = Err(Mistake::new(if name.is_some() { "file" } else { &key }, reason).into());
                     break;
                 }
-                Some(name) => file = Ok((!name.is_empty()).then(|| ChosenFile { name, content: content.into() })),
+                Some(name) => file = Ok((!name.is_empty()).then(|| (name, content.into()))),
                 None => data.0.push((key, String::from_utf8_lossy(&content).into_owned())),
             }
         }
         operator.check(&data).await?;
-        Ok(Self { operator, data, file, permit })
+        let file = file.map(|file| file.map(|(name, content)| ChosenFile { name, content, permit }));
+        Ok(Self { operator, data, file })
     }
 }
 
@@ -207,8 +210,19 @@ impl Operator {
     }
 
     /// Posts a file.
-    pub async fn upload<T: DeserializeOwned>(&self, path: &str, content: Bytes) -> Result<T, Problem> {
-        self.call(http::Request::post(path), content.into()).await
+    pub async fn upload<T: DeserializeOwned + Send + 'static>(
+        &self,
+        path: &str,
+        file: ChosenFile,
+    ) -> Result<T, Problem> {
+        let operator = self.clone();
+        let request = http::Request::post(path);
+        // The API keeps the content if the browser goes away, so the permit must outlive the form's request, too.
+        let upload = async move {
+            let _permit = file.permit;
+            operator.call(request, file.content.into()).await
+        };
+        task::spawn(upload).await.map_err(|error| unreachable(&error))?
     }
 
     /// Asks the API for a site, a feed or a rule.

@@ -52,7 +52,7 @@ pub(crate) async fn page(
 }
 
 /// `POST /app/lists`: stores a file or fetches a link, and shows how it is read.
-pub(crate) async fn begin(SubmittedFile { operator, mut data, file, permit }: SubmittedFile) -> Response {
+pub(crate) async fn begin(SubmittedFile { operator, mut data, file }: SubmittedFile) -> Response {
     let stored = async {
         match (file?, data.has("url")) {
             (Some(file), false) => store(&operator, None, file).await,
@@ -64,9 +64,7 @@ pub(crate) async fn begin(SubmittedFile { operator, mut data, file, permit }: Su
             _ => Err(Problem::unprocessable("choose a file, or give an address, but not both")),
         }
     };
-    let stored = stored.await;
-    drop(permit);
-    match stored {
+    match stored.await {
         Ok(Upload { sha256, path, pages }) => {
             let file_name = path.rsplit('/').next().unwrap_or_default();
             // Suggest a name for the feed: `Acme_2026-03.csv` gives `acme`.
@@ -84,7 +82,7 @@ pub(crate) async fn begin(SubmittedFile { operator, mut data, file, permit }: Su
 
 /// `POST /app/lists/{name}`: the next list of a feed.
 pub(crate) async fn upload(Path(name): Path<String>, form: SubmittedFile) -> Response {
-    let SubmittedFile { operator, file, permit: _permit, .. } = form;
+    let SubmittedFile { operator, file, .. } = form;
     let stored =
         async { store(&operator, Some(&name), file?.ok_or_else(|| Problem::unprocessable("choose a file"))?).await };
     match stored.await {
@@ -93,13 +91,10 @@ pub(crate) async fn upload(Path(name): Path<String>, form: SubmittedFile) -> Res
     }
 }
 
-async fn store(
-    operator: &Operator,
-    feed: Option<&str>,
-    ChosenFile { name, content }: ChosenFile,
-) -> Result<Upload, Problem> {
-    let query = feed.map(|feed| ("feed", feed)).into_iter().chain([("name", name.as_str())]);
-    operator.upload(&list::url("/v1/uploads", query), content).await
+async fn store(operator: &Operator, feed: Option<&str>, file: ChosenFile) -> Result<Upload, Problem> {
+    let query = feed.map(|feed| ("feed", feed)).into_iter().chain([("name", file.name.as_str())]);
+    let path = list::url("/v1/uploads", query);
+    operator.upload(&path, file).await
 }
 
 async fn show(operator: &Operator, cursor: Option<&str>, data: &FormData, outcome: Result<Markup, Problem>) -> Page {
